@@ -68,6 +68,17 @@ pub trait Board {
         "power"
     }
 
+    /// A number that is the same at each boot of one firmware, and differs for another, such as a checksum of the program.
+    /// A service calls this often, so compute it only once.
+    ///
+    /// With it, a service [refuses](crate::service::Stop::Changed) a new firmware that gets another state from the stored
+    /// commands, and notices boards whose states [differ](crate::service::Members::differing). Also implement
+    /// [`leave_note`](Self::leave_note), or a panic during the check of a new firmware repeats at each boot.
+    #[doc(alias("build_id", "firmware_id"))]
+    fn image_id(&self) -> Option<u32> {
+        None
+    }
+
     /// Writes a note to RAM that survives a reset. A service calls this before and after each use of your state
     /// machine.
     ///

@@ -83,6 +83,8 @@ pub(crate) enum Done<P> {
 pub(crate) struct Opened<P> {
     pub(crate) stored: Stored<P>,
     pub(crate) metadata: Metadata,
+    /// The stored hashes of the variants of a service's command.
+    pub(crate) variants: Vec<u8>,
     /// Differs after each boot in which something was written.
     pub(crate) incarnation: u32,
 }
@@ -209,10 +211,11 @@ async fn open<P: Payload, F: NorFlash>(
 ) -> Result<Opened<P>, OpenError> {
     let stored = store.open(id, OPTIONS.limits).await?;
     store.settle().await?;
-    let metadata = store.metadata().await?;
+    let (metadata, variants) = store.metadata().await?;
     Ok(Opened {
         stored,
         metadata,
+        variants,
         incarnation: store.generation(),
     })
 }

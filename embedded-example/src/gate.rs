@@ -26,7 +26,7 @@ use core::num::NonZeroU32;
 
 use raftbare::{Node, NodeId};
 
-pub(crate) use announcement::Subject;
+pub(crate) use announcement::{StateSum, Subject};
 pub(crate) use sightings::{NOT_ERASED, Sighting, Stranger};
 
 use crate::identity::{Identity, address, generation, raft_id, random};
@@ -52,6 +52,8 @@ pub(crate) struct Gate<'a, N> {
     pub(crate) sightings: Sightings,
     /// Whether announcements report that the store of this node is damaged.
     pub(crate) is_damaged: bool,
+    /// What announcements say about the state of this node.
+    pub(crate) state: Option<StateSum>,
 }
 
 /// What a payload means for the node.
@@ -59,7 +61,7 @@ pub(crate) enum Received<'a> {
     /// A message for the replica or the engine.
     Message(NodeId, &'a [u8]),
     /// An announcement from this node's cluster.
-    Announced(NodeId, Subject),
+    Announced(NodeId, Subject, Option<StateSum>),
     /// A board without data has announced this nonce.
     Blank(u32),
     /// This node has no data, and joins a cluster by formatting its store with this identity.
@@ -79,6 +81,7 @@ impl<'a, N: Network> Gate<'a, N> {
             next_round_ms: 0,
             sightings: Sightings::NONE,
             is_damaged: false,
+            state: None,
         }
     }
 
@@ -157,6 +160,7 @@ impl<'a, N: Network> Gate<'a, N> {
             subject,
             is_request,
             is_damaged,
+            state,
         } = announcement;
         if is_request {
             self.introduce(node, from);
@@ -181,7 +185,7 @@ impl<'a, N: Network> Gate<'a, N> {
                 if identity.cluster == self.stored.cluster && subject == self.introduction(node) {
                     self.confirmed.insert(from);
                 }
-                Received::Announced(raft_id(from, generation), subject)
+                Received::Announced(raft_id(from, generation), subject, state)
             }
             STOPPED => {
                 self.sightings.record_stop(from);
@@ -251,6 +255,7 @@ impl<'a, N: Network> Gate<'a, N> {
                 subject,
                 is_request,
                 is_damaged: self.is_damaged,
+                state: self.state,
             };
             self.network.send(to, Kind::Raft, announcement.encode());
         }

@@ -28,6 +28,7 @@ mod table;
 mod wear;
 pub(crate) mod witness;
 
+use alloc::vec::Vec;
 use core::ops::Range;
 
 use embedded_storage_async::nor_flash::NorFlash;
@@ -38,7 +39,7 @@ use raftbare::replica::{Payload, Stored};
 pub(crate) use error::{DAMAGED, ERASE};
 pub use error::{OpenError, StoreError};
 pub use layout::Layout;
-pub(crate) use metadata::Metadata;
+pub(crate) use metadata::{MAX_VARIANTS, Metadata, Record};
 pub(crate) use scrub::Scrub;
 
 use area::Area;
@@ -54,6 +55,8 @@ use save::Pieces;
 pub struct Store<F> {
     ring: Ring<F>,
     content: Content,
+    /// The hashes of the variants of a service's command, which are saved with the metadata.
+    variants: Vec<u8>,
     is_open: bool,
     pieces: Pieces,
 }
@@ -67,6 +70,7 @@ impl<F: NorFlash> Store<F> {
         Self {
             ring: Ring::new(Area::new(flash, layout)),
             content: Content::Settings,
+            variants: Vec::new(),
             is_open: false,
             pieces: Pieces::default(),
         }
@@ -88,9 +92,10 @@ impl<F: NorFlash> Store<F> {
 
     /// Marks the store as that of a service. The table of settings cannot open a service's store, nor the other way
     /// round.
-    pub(crate) fn for_service(self) -> Self {
+    pub(crate) fn for_service(self, variants: Vec<u8>) -> Self {
         Self {
             content: Content::Service,
+            variants,
             ..self
         }
     }

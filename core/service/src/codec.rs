@@ -6,4 +6,5 @@ pub(crate) mod format;
 pub(crate) mod outline;
 pub mod round_trip;
 mod skim;
+pub(crate) mod sum;
 mod walk;

@@ -6,14 +6,17 @@
 //! | 1 | the variant of the [`Subject`], from 0, plus 0x80 for a request |
 //! | 4 | the value of the subject, little-endian |
 //! | 5 | the [`Identity`] |
-//! | 0 or 1 | flags, if any is set: 1 if the store of the sender is damaged |
+//! | 0 or 1 | flags, if any is set: 1 if the store of the sender is damaged, 2 if a sum follows |
+//! | 0 or 12 | the fields of the [`StateSum`], little-endian |
 
 use crate::identity::Identity;
 use crate::link::{MAX_PAYLOAD, NodeSet};
 
 const TAG: u8 = 0x48;
+const FLAGS_AT: usize = 6 + Identity::LEN;
 const REQUEST: u8 = 0x80;
 const DAMAGED: u8 = 1;
+const HAS_SUM: u8 = 2;
 
 #[derive(Clone, Copy)]
 pub(super) struct Announcement {
@@ -23,6 +26,23 @@ pub(super) struct Announcement {
     /// Whether the receiver must introduce itself, with `Term` or `Blank`.
     pub(super) is_request: bool,
     pub(super) is_damaged: bool,
+    pub(super) state: Option<StateSum>,
+}
+
+/// The sum of a service's state.
+#[derive(Clone, Copy)]
+pub(crate) struct StateSum {
+    /// The low bits of the applied index.
+    pub(crate) index: u32,
+    /// The `VERSION` of the firmware. Another one can store the same data in another form.
+    pub(crate) version: u32,
+    pub(crate) sum: u32,
+}
+
+impl StateSum {
+    pub(crate) fn is_comparable(self, other: Self) -> bool {
+        self.index == other.index && self.version == other.version
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -48,15 +68,19 @@ impl Announcement {
             Subject::Removed { generation } => (3, generation.into()),
             Subject::Absent(nodes) => (4, nodes.0.into()),
         };
-        let mut bytes = [TAG; 6 + Identity::LEN];
+        let mut bytes = [TAG; FLAGS_AT + 1 + 12];
         bytes[1] = variant | if self.is_request { REQUEST } else { 0 };
         bytes[2..6].copy_from_slice(&value.to_le_bytes());
-        bytes[6..].copy_from_slice(&self.identity.encode());
-        let mut payload = heapless::Vec::from_slice(&bytes).unwrap_or_default();
-        if self.is_damaged {
-            let _ = payload.push(DAMAGED);
+        bytes[6..FLAGS_AT].copy_from_slice(&self.identity.encode());
+        bytes[FLAGS_AT] = if self.is_damaged { DAMAGED } else { 0 };
+        let mut len = FLAGS_AT + usize::from(self.is_damaged);
+        if let Some(state) = self.state {
+            let words = [state.index, state.version, state.sum].map(u32::to_le_bytes);
+            bytes[FLAGS_AT] |= HAS_SUM;
+            bytes[FLAGS_AT + 1..].copy_from_slice(words.as_flattened());
+            len = bytes.len();
         }
-        payload
+        heapless::Vec::from_slice(&bytes[..len]).unwrap_or_default()
     }
 
     /// Returns `None` for any other message. Ignores further bytes, which a later version may add.
@@ -73,13 +97,23 @@ impl Announcement {
             4 => Subject::Absent(NodeSet(value as u16)),
             _ => return None,
         };
+        let (&identity, rest) = rest.split_first_chunk()?;
+        let (&flags, rest) = rest.split_first().unwrap_or((&0, &[]));
+        let words = rest.as_chunks().0.first_chunk();
+        let state = words.filter(|_| flags & HAS_SUM != 0).map(|words| {
+            let [index, version, sum] = words.map(u32::from_le_bytes);
+            StateSum {
+                index,
+                version,
+                sum,
+            }
+        });
         Some(Self {
-            identity: Identity::decode(*rest.first_chunk()?),
+            identity: Identity::decode(identity),
             subject,
             is_request: variant & REQUEST != 0,
-            is_damaged: rest
-                .get(Identity::LEN)
-                .is_some_and(|flags| flags & DAMAGED != 0),
+            is_damaged: flags & DAMAGED != 0,
+            state,
         })
     }
 }
@@ -111,5 +145,16 @@ mod tests {
             );
             assert_eq!(announcement.encode(), bytes);
         }
+    }
+
+    #[test]
+    fn a_sum_follows_what_a_release_without_sums_reads() {
+        let mut bytes = RELEASED[..FLAGS_AT].to_vec();
+        bytes.extend([HAS_SUM, 1, 0, 0, 0, 2, 0, 0, 0, 3, 0, 0, 0]);
+        let announcement = Announcement::decode(&bytes).unwrap();
+        let state = announcement.state.unwrap();
+        assert_eq!((state.index, state.version, state.sum), (1, 2, 3));
+        assert!(!announcement.is_damaged);
+        assert_eq!(announcement.encode(), bytes[..]);
     }
 }

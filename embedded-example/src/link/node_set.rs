@@ -32,6 +32,10 @@ impl NodeSet {
         self.0 |= 1_u16.checked_shl(id.into()).unwrap_or(0);
     }
 
+    pub(crate) fn remove(&mut self, id: u8) {
+        self.0 &= !1_u16.checked_shl(id.into()).unwrap_or(0);
+    }
+
     pub(crate) const fn union(self, other: Self) -> Self {
         Self(self.0 | other.0)
     }

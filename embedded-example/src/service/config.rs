@@ -22,6 +22,7 @@ pub struct Config {
     heartbeat_ms: u64,
     election_ms: u64,
     pub(super) stale_ms: u32,
+    pub(super) accepts_changed_data: bool,
 }
 
 impl Config {
@@ -41,6 +42,7 @@ impl Config {
             heartbeat_ms: 100,
             election_ms: 500,
             stale_ms: STALE_MS as u32,
+            accepts_changed_data: false,
         }
     }
 
@@ -94,6 +96,18 @@ impl Config {
             );
         }
         self.stale_ms = MS as u32;
+        self
+    }
+
+    /// Starts although this firmware gets [another state](Stop::Changed) from the stored commands, or a variant has
+    /// [moved](Stop::Reordered). This converts no data, and a rollback still works.
+    ///
+    /// Use it to revert an edit that a board has accepted, or to give an old name to a new variant. Then remove the call from your
+    /// next firmware. Keep it only if your state depends on something else than the commands, such as the board's uptime.
+    #[must_use]
+    #[doc(alias("ignore_command_order", "force"))]
+    pub const fn accept_changed_data(mut self) -> Self {
+        self.accepts_changed_data = true;
         self
     }
 

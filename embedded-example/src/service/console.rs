@@ -63,6 +63,12 @@ fn say_members(console: &Console, status: &Status, versions: Option<VersionProbl
     if let Some(absent) = members.absent {
         say_missing(console, status, absent, versions);
     }
+    for id in members.differing.iter() {
+        console.say(format_args!(
+            "* node {id} has another state than this node: install one firmware with a deterministic `apply` on all boards. If \
+             that does not help, read the data at each board, and replace one whose data is wrong"
+        ));
+    }
     // These come last, because the missing boards must be replaced first.
     for id in members.damaged.iter() {
         console.say(format_args!(

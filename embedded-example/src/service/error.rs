@@ -25,6 +25,14 @@ pub(super) fn advise_erase(f: &mut fmt::Formatter<'_>) -> fmt::Result {
     )
 }
 
+/// Ends a message about a firmware that would change the data.
+fn advise_previous_firmware(f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    f.write_str(
+        ", which would change the data: install the previous firmware. Append new variants, and raise `VERSION` for new \
+         rules. Only if old commands may get new results, call `accept_changed_data()`, or erase all boards",
+    )
+}
+
 /// The reason why a call has failed.
 ///
 /// | Error | Was the command applied? | What you can do |
@@ -199,18 +207,27 @@ pub enum Stop {
         /// The version of this firmware.
         program: u32,
     },
+    /// The previous firmware had this variant of the command at another position, so the stored commands would change their
+    /// meaning. The data is unchanged. If they would not, see [`accept_changed_data`](super::Config::accept_changed_data).
+    Reordered(&'static str),
+    /// This firmware is [new to the board](crate::Board::image_id), and gets another state from the stored commands than the
+    /// previous one. Either `apply` was edited, or the state depends on something else than the commands. The data is unchanged,
+    /// so install the previous firmware. If the new state is right, see [`accept_changed_data`](super::Config::accept_changed_data).
+    Changed,
     /// Somebody has typed `format yes` at the [console](super::Service::console).
     Erased,
 }
 
 impl Stop {
-    /// Returns whether the store has data that this firmware cannot use, so that the text offers to erase it.
+    /// Returns whether the store has data that this firmware cannot use, so that it may be erased.
     pub(super) fn has_unusable_data(self) -> bool {
         matches!(
             self,
             Self::Open(_)
                 | Self::Command(_)
                 | Self::Snapshot
+                | Self::Reordered(_)
+                | Self::Changed
                 | Self::Retired(_)
                 | Self::NoUpgrade { .. }
         )
@@ -246,6 +263,14 @@ impl fmt::Display for Stop {
                      implement `upgrade`",
                 )?;
                 advise_erase(f)
+            }
+            Self::Reordered(name) => {
+                write!(f, "the command `{name}` has moved")?;
+                advise_previous_firmware(f)
+            }
+            Self::Changed => {
+                f.write_str("`apply` is edited or not deterministic")?;
+                advise_previous_firmware(f)
             }
             Self::Retired(version) => {
                 write!(

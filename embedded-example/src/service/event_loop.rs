@@ -16,6 +16,7 @@ use super::admission::{AdmissionControl, HEAP_RESERVE, Payload};
 use super::bootstrap::{Bootstrap, BootstrapState, node_ids};
 use super::calls::{Call, CallId, MAX_CALLS, Read, Response};
 use super::commit_mark::CommitMark;
+use super::divergence::Divergence;
 use super::freshness::Freshness;
 use super::liveness::FailureDetector;
 use super::panics::with_note;
@@ -28,7 +29,7 @@ use crate::link::{Kind, Network, NodeSet, payload};
 use crate::log::ChangeLog;
 use crate::lost_data::is_excluded;
 use crate::note::Note;
-use crate::store::{Metadata, StoreError};
+use crate::store::StoreError;
 
 /// The delay before the next attempt, after a snapshot was too long for the flash.
 const SNAPSHOT_RETRY_MS: u64 = 1_000;
@@ -83,7 +84,8 @@ pub(super) struct EventLoop<'a, M, N, B> {
     pub(super) is_removed: bool,
     /// The identity with which this node must start again, on a new store.
     pub(super) invitation: Option<Identity>,
-    commit_mark: CommitMark,
+    pub(super) commit_mark: CommitMark,
+    pub(super) divergence: Divergence,
     /// The commit index at the start. Calls wait until the state has reached it.
     restored_index: u64,
     /// Whether a flash job is in progress.
@@ -98,7 +100,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
     pub(super) fn new(
         io: &'a NodeIo<'a, M, N, B>,
         engine: Box<Engine<M, Payload>>,
-        metadata: Metadata,
+        commit_mark: CommitMark,
         initial_cluster: u16,
         admission: AdmissionControl<'a, B>,
         config: &Config,
@@ -109,7 +111,7 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             has_lowest_id.then(|| Bootstrap::new(id, initial_cluster, BootstrapState::New));
         Self {
             io,
-            gate: Gate::new(io.network, id, config.seed, metadata.identity),
+            gate: Gate::new(io.network, id, config.seed, commit_mark.metadata.identity),
             restored_index: engine.replica().node().commit_index().get(),
             engine,
             initial_cluster,
@@ -126,7 +128,8 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
             next_report_ms: 0,
             is_removed: false,
             invitation: None,
-            commit_mark: CommitMark::new(metadata.commit_index),
+            commit_mark,
+            divergence: Divergence::NONE,
             is_flash_busy: false,
             oversized_snapshot: None,
         }
@@ -360,22 +363,6 @@ impl<'a, M: StateMachine, N: Network, B: Board> EventLoop<'a, M, N, B> {
         self.is_flash_busy = true;
         self.io.flash.start(Job::Replica(job));
         Ok(())
-    }
-
-    fn due_metadata(&mut self, now_ms: u64) -> Option<Metadata> {
-        let replica = self.engine.replica();
-        let has_leader = replica.node().leader_id().is_some();
-        let identity = self.gate.unsaved().or_else(|| {
-            // Unlike the node's commit index, the applied index covers only entries that are in this flash: the driver's
-            // storage is asynchronous, so a snapshot counts only once it is stored.
-            let applied = replica.delivered_index().get();
-            let is_due = self.commit_mark.advance(applied, has_leader, now_ms);
-            is_due.then(|| self.gate.identity())
-        })?;
-        Some(Metadata {
-            identity,
-            commit_index: self.commit_mark.index,
-        })
     }
 
     fn answer(&mut self, id: RequestId, answer: Result<Vec<u8>, engine::Error>) {

@@ -23,6 +23,11 @@ pub struct Members {
     /// The members that work, but may not start again, because their store is damaged. Each board checks its store once a
     /// day. Keep the power of a damaged board on until [`remove_node`](super::Service::remove_node) has succeeded.
     pub damaged: NodeSet,
+    /// The members that had another state than this board after the same commands: their `apply` differs, or is not
+    /// deterministic. Boards with an [image ID](crate::Board::image_id) and the same `VERSION` compare their states, at the
+    /// latest when writes pause. All boards keep working.
+    #[doc(alias = "diverged")]
+    pub differing: NodeSet,
 }
 
 impl Members {
@@ -33,9 +38,11 @@ impl Members {
         joining: NodeSet::EMPTY,
         refused: NodeSet::EMPTY,
         damaged: NodeSet::EMPTY,
+        differing: NodeSet::EMPTY,
     };
 
-    /// Returns whether all voters are known to work and have no damage, no board is joining, and no other board is heard.
+    /// Returns whether all voters are known to work, none has damage or another state, no board is joining, and no other board
+    /// is heard.
     #[must_use]
     pub fn is_healthy(&self) -> bool {
         self.absent == Some(NodeSet::EMPTY)
@@ -43,6 +50,7 @@ impl Members {
                 .joining
                 .union(self.refused)
                 .union(self.damaged)
+                .union(self.differing)
                 .is_empty()
     }
 

@@ -26,8 +26,15 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             return;
         }
         let node = self.engine.replica().node();
-        match self.gate.receive(Some(node), from, payload) {
-            Received::Announced(_, Subject::Removed { generation }) => self.on_removed(generation),
+        let received = self.gate.receive(Some(node), from, payload);
+        if let Received::Announced(_, _, state) = received {
+            self.compare_state(from, state);
+        }
+        let node = self.engine.replica().node();
+        match received {
+            Received::Announced(_, Subject::Removed { generation }, _) => {
+                self.on_removed(generation)
+            }
             Received::Message(id, message) => {
                 if self.notify_if_removed(id) {
                     return;
@@ -36,10 +43,10 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
                 self.engine
                     .receive_with(&mut self.admission, id, message, now_ms());
             }
-            Received::Announced(id, Subject::Absent(nodes)) if node.leader_id() == Some(id) => {
+            Received::Announced(id, Subject::Absent(nodes), _) if node.leader_id() == Some(id) => {
                 self.absent = Some(nodes);
             }
-            Received::Announced(id, _) => {
+            Received::Announced(id, ..) => {
                 // The sender may have missed the last report.
                 self.next_report_ms = self.next_report_ms.min(now_ms() + REPORT_DELAY_MS);
                 self.notify_if_removed(id);
@@ -149,6 +156,8 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         let voters = NodeSet::of(&node.config().voters);
         let all = NodeSet::of_config(node.config());
         let is_due = self.gate.tick(node, now_ms);
+        let differing = self.track_states(all, is_due, now_ms);
+        let node = self.engine.replica().node();
         let mut damaged = self.gate.sightings.damaged();
         self.gate.is_damaged = self.io.flash.is_damaged();
         if self.gate.is_damaged {
@@ -211,6 +220,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             joining,
             refused: sightings.strangers().union(removed),
             damaged: NodeSet(damaged.0 & all.0),
+            differing,
         }
     }
 }

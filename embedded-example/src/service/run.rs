@@ -15,7 +15,7 @@ use super::event_loop::NodeIo;
 use super::panics::fatal_work;
 use super::start::run_node;
 use super::versions::Versions;
-use super::{Config, Error, Members, Service, Stop, Waiting};
+use super::{Config, Error, Members, Service, Stop, Waiting, variants};
 use crate::board::{Board, FEED_MS, Feeder, Led, Light, now_ms};
 use crate::crash::Crash;
 use crate::flash::Jobs;
@@ -97,7 +97,8 @@ impl<M: StateMachine> Service<M> {
         let fatal = fatal_work(&board);
         // A node that knows which operation to avoid needs no backoff.
         let unexplained = crash.filter(|_| fatal.is_none());
-        let flash = pin!(jobs.run(id, store.for_service(), unexplained));
+        let variants = variants::hashes(variants::names::<M::Command>(&config));
+        let flash = pin!(jobs.run(id, store.for_service(variants), unexplained));
         let blinking = pin!(led.run());
         let node = pin!(async {
             let erase = &self.control.erase;

@@ -1,7 +1,7 @@
 //! Starts a node: opens or formats its store, and creates the engine.
 
 use alloc::boxed::Box;
-use core::pin::pin;
+use core::pin::{Pin, pin};
 
 use embassy_futures::select::{Either, select};
 use embassy_time::Timer;
@@ -12,9 +12,10 @@ use raftbare_service::engine::Engine;
 
 use super::admission::{AdmissionControl, Capacity, Payload};
 use super::blank::wait_for_cluster;
+use super::commit_mark::CommitMark;
 use super::event_loop::{EventLoop, MAX_REQUESTS, NodeIo};
 use super::panics::guard;
-use super::{Config, Stop};
+use super::{Config, Stop, images, variants};
 use crate::board::{Board, FEED_MS, now_ms};
 use crate::flash::{Done, Job, Opened};
 use crate::identity::raft_id;
@@ -22,7 +23,7 @@ use crate::link::Network;
 use crate::note::Work;
 use crate::options::OPTIONS;
 use crate::outline::outlined;
-use crate::store::{Metadata, OpenError};
+use crate::store::OpenError;
 
 /// The engine's timeout. It is a little shorter than that of a call, because the engine's error is more specific.
 const REQUEST_MS: u64 = 9_500;
@@ -32,6 +33,8 @@ const COMMANDS_PER_TURN: usize = 4;
 
 /// With less free heap at boot, a board compacts its log earlier.
 const LARGE_HEAP: usize = 32 * 1024;
+
+type Started<M> = (Box<Engine<M, Payload>>, CommitMark);
 
 /// Starts a node, and runs it until a fatal error. The node avoids the `fatal` operation, at which the board has
 /// crashed.
@@ -52,11 +55,22 @@ pub(super) async fn run_node<M: StateMachine, N: Network, B: Board>(
         Err(stop) => return stop,
     };
     loop {
-        let (mut engine, metadata) = match start(&io, config, initial_cluster, snapshot_after).await
+        let (mut engine, mut mark) = match start(&io, config, initial_cluster, snapshot_after).await
         {
             Ok(started) => started,
             Err(stop) => return stop,
         };
+        if io.board.image_id().is_none() {
+            mark.metadata.record = None;
+        } else if images::age(io.board, &mark.metadata) != Some(0) {
+            mark.is_outdated = true;
+            let adopt = images::adopt(&io, config, &engine, &mut mark.metadata, fatal.is_some());
+            // Without `dyn`, the compiler would keep the code after an `await` even for a board without an image ID.
+            let adopt: Pin<&mut dyn Future<Output = _>> = pin!(adopt);
+            if let Err(stop) = adopt.await {
+                return stop;
+            }
+        }
         let mut admission = AdmissionControl::new(io.board, capacity, spare, snapshot_after);
         match fatal.take() {
             Some(Work::State(index)) => admission.poison_index = Some(engine.halt_before(index)),
@@ -64,8 +78,7 @@ pub(super) async fn run_node<M: StateMachine, N: Network, B: Board>(
             Some(Work::Copy(len)) => admission.max_copy = len / 2,
             None => {}
         }
-        let mut event_loop =
-            EventLoop::new(&io, engine, metadata, initial_cluster, admission, config);
+        let mut event_loop = EventLoop::new(&io, engine, mark, initial_cluster, admission, config);
         match outlined(pin!(event_loop.run())).await {
             Ok(invited) => io.flash.start(Job::Format(invited)),
             Err(stop) => return stop,
@@ -79,7 +92,7 @@ async fn start<M: StateMachine, N: Network, B: Board>(
     config: &Config,
     initial_cluster: u16,
     snapshot_after: u64,
-) -> Result<(Box<Engine<M, Payload>>, Metadata), Stop> {
+) -> Result<Started<M>, Stop> {
     loop {
         // To format or convert a store can take longer than the watchdog period.
         io.board.feed();
@@ -99,18 +112,18 @@ async fn start<M: StateMachine, N: Network, B: Board>(
             Done::Opened(opened) => opened?,
             _ => continue,
         };
-        let metadata = opened.metadata;
-        return Ok((restart::<M, B>(config, opened, snapshot_after)?, metadata));
+        return restart(io.board, config, opened, snapshot_after);
     }
 }
 
 /// Creates the engine on the heap. Not inlined, so that its temporary copy leaves the stack on return.
 #[inline(never)]
 fn restart<M: StateMachine, B: Board>(
+    board: &B,
     config: &Config,
     opened: Opened<Payload>,
     snapshot_after: u64,
-) -> Result<Box<Engine<M, Payload>>, OpenError> {
+) -> Result<Started<M>, Stop> {
     let id = raft_id(config.id, opened.metadata.identity.generation);
     let mut options = config.engine(id, opened.incarnation, MAX_REQUESTS + 1, REQUEST_MS);
     options.driver.guard = Some(guard::<B>);
@@ -120,5 +133,11 @@ fn restart<M: StateMachine, B: Board>(
     engine.set_commands_per_turn(COMMANDS_PER_TURN);
     let commit_index = LogIndex::new(opened.metadata.commit_index);
     engine.replica_mut().restore_commit_index(commit_index);
-    Ok(engine)
+    let names = variants::names::<M::Command>(config);
+    let has_variants = match variants::check(names, &opened.variants, engine.replica()) {
+        // An image that has run is never refused.
+        Err(_) if images::age(board, &opened.metadata).is_some() => false,
+        checked => checked?,
+    };
+    Ok((engine, CommitMark::new(opened.metadata, !has_variants)))
 }

@@ -4,6 +4,7 @@ mod cluster;
 mod commands;
 mod crossing;
 mod damage;
+mod edits;
 mod erase;
 #[path = "../../examples/junction/junction.rs"]
 mod junction;
@@ -30,7 +31,7 @@ use std::sync::Arc;
 use std::task::{Context as TaskContext, Wake, Waker};
 
 use cluster::Cluster;
-pub(crate) use cluster::{Bare, new_service};
+pub(crate) use cluster::{Bare, Image, new_service};
 use raftbare_embedded::service::{Config, Error, Refused, STALE_MS, Stop, View};
 
 use crate::seeds::seeds_or;

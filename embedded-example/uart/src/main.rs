@@ -12,6 +12,7 @@
 #![no_std]
 #![no_main]
 
+mod image;
 mod reset;
 
 use core::cell::RefCell;
@@ -89,6 +90,7 @@ struct Pico {
     watchdog: RefCell<Watchdog>,
     status_led: RefCell<Output<'static>>,
     start_reason: &'static str,
+    image_id: u32,
 }
 
 impl Board for Pico {
@@ -106,6 +108,10 @@ impl Board for Pico {
 
     fn start_reason(&self) -> &'static str {
         self.start_reason
+    }
+
+    fn image_id(&self) -> Option<u32> {
+        Some(self.image_id)
     }
 }
 
@@ -146,6 +152,7 @@ async fn main(spawner: Spawner) {
         watchdog: RefCell::new(watchdog),
         status_led: RefCell::new(Output::new(p.PIN_25, Level::Low)),
         start_reason,
+        image_id: image::checksum(),
     };
     spawner.spawn(unwrap!(node(config, uarts, store, board)));
     spawner.spawn(unwrap!(toggle(Input::new(p.PIN_14, Pull::Up))));

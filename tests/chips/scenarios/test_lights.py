@@ -58,14 +58,17 @@ class Lights(Bench):
         self.run((edges[-1] - self.now) / 1e6 + 0.3)
         return int(self.status(board, "applied")) - applied_before
 
-    def erase_and_flash(self, board: Board, program: str) -> None:
+    def flash(self, board: Board, program: str, *, erases: bool = False) -> Board:
         board.power_off()
-        blank = type(board)(image.load(program), board.node_id, Random(f"erased {board.node_id}"))
-        self.boards[self.boards.index(board)] = blank
+        new = type(board)(image.load(program), board.node_id, Random(f"flashed {board.node_id} {self.now}"))
+        if not erases:
+            new.flash = board.flash
+        self.boards[self.boards.index(board)] = new
         del self.terminals[board]
-        self.terminals[blank] = Terminal(blank)
+        self.terminals[new] = Terminal(new)
         self.wire_ring()
-        self.power_on(blank)
+        self.power_on(new)
+        return new
 
 
 @pytest.fixture
@@ -90,6 +93,33 @@ def test_the_lights_survive_a_failover_and_a_power_failure(lights: Lights) -> No
     lights.power_cycle(*lights.boards)
     assert lights.shows(is_on=False)
     lights.expect(is_on=True, seconds=10)
+
+
+def test_an_edited_apply_is_refused_and_the_previous_image_finds_the_data(lights: Lights) -> None:
+    _, board, other = lights.roles()
+    program = f"lights-{board.name}"
+    lights.require(other, "toggle")
+    lights.run(2)
+    board = lights.flash(board, f"{program}-edited")
+    for _ in range(2):
+        lights.wait_for("the refusal", lambda: "`apply` is edited" in lights.ask(board, "get"))
+        assert not board.drives_high(lights.led)
+        lights.power_cycle(board)
+    assert lights.require(other, "get") == "ok on"
+    lights.flash(board, program)
+    lights.wait_until_healthy()
+    lights.expect(is_on=True)
+
+
+def test_an_edit_before_the_first_command_shows_in_the_status(lights: Lights) -> None:
+    _, board, other = lights.roles()
+    board = lights.flash(board, f"lights-{board.name}-edited")
+    lights.wait_until_healthy()
+    lights.require(other, "toggle")
+    alarm = f"node {board.node_id} has another state"
+    lights.wait_for("the alarm", lambda: alarm in lights.terminals[other].text)
+    assert all(lights.require(each, "status").endswith("degraded") for each in lights.boards)
+    assert [lights.require(each, "get") for each in (other, board)] == ["ok on", "ok off"]
 
 
 def test_a_press_counts_once_and_a_spike_does_not(lights: Lights) -> None:
@@ -167,7 +197,7 @@ def test_nucleos_keep_their_data_if_they_change_their_layout_one_at_a_time() -> 
     for board in list(lights.boards):
         member = next(other for other in lights.boards if other is not board)
         lights.require(member, f"remove {board.node_id}")
-        lights.erase_and_flash(board, "lights-nucleo-g474re")
+        lights.flash(board, "lights-nucleo-g474re", erases=True)
         lights.require(member, f"replace {board.node_id}")
         lights.wait_until_healthy()
     assert not any(map(has_written_below_the_new_store, lights.boards))

@@ -59,6 +59,16 @@ fn advice_for_a_full_snapshot_fits_a_line() {
 }
 
 #[test]
+fn advice_after_an_edit_fits_a_line_and_begins_with_the_previous_firmware() {
+    for stop in [Stop::Reordered("SetTheNightTemperature"), Stop::Changed] {
+        let line = format!("error {}", Error::Stopped(stop));
+        let (first, _) = line.split_once("accept_changed_data").unwrap();
+        assert!(first.contains("install the previous firmware"), "{line}");
+        assert!(line.len() <= MAX_ANSWER, "{}: {line}", line.len());
+    }
+}
+
+#[test]
 fn advice_to_erase_fits_a_line_and_first_asks_for_the_removal() {
     let stops = [
         Stop::Forgotten(15),

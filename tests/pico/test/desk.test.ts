@@ -12,6 +12,24 @@ test("a press toggles the lights once, however long it is and however it bounces
   desk.button(2).assertOneCommandPerPress(() => toggles);
 });
 
+test("an edited apply is refused, and the previous image finds the data", LONG, () => {
+  const desk = new Desk(90);
+  desk.waitUntilHealthy();
+  assert.equal(desk.ask(desk.board(1), "toggle"), "ok toggled");
+  desk.run(2000);
+  for (const board of desk.boards) {
+    board.install(image("RAFTBARE_EDITED_UF2"));
+    desk.powerOn(board);
+  }
+  desk.run(2000);
+  for (const board of desk.boards) {
+    assert.match(desk.ask(board, "get"), /`apply` is edited/);
+    board.install(LIGHTS);
+    desk.powerOn(board);
+  }
+  desk.assertLights("on");
+});
+
 test("a button that is held at boot does nothing", () => {
   const desk = new Desk(92);
   desk.board(2).press(true);

@@ -36,7 +36,9 @@ const EXAMPLES: [&str; 3] = ["pump", "junction", "tank"];
 const TEST_FIRMWARE: [&str; 5] = ["handler", "faulty", "logged", "probed", "roomy"];
 /// The program in that directory with the manual's panic handler, which must fit a small chip.
 pub(super) const SMALL_SERVICE: &str = "small";
-/// The program in that directory whose heap leaves too little stack, and a part of the linker's message.
+/// `lights` with another `apply`.
+const EDITED: &str = "edited";
+/// The program in `tests/pico/firmware` whose heap leaves too little stack, and a part of the linker's message.
 const TOO_ROOMY: &str = "stackless";
 const TOO_ROOMY_ERROR: &str = "pass a smaller size to heap!";
 /// The board package whose files a package with defmt begins with.
@@ -57,7 +59,7 @@ struct Program {
 pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
     let mut names = [&EXAMPLES[..], &TEST_FIRMWARE].concat();
     if env::var_os(LONG).is_some() {
-        names.extend([UART, SMALL_SERVICE]);
+        names.extend([UART, SMALL_SERVICE, EDITED]);
     }
     names
         .into_iter()
@@ -200,6 +202,7 @@ pub(super) fn package(name: &str) -> Result<PathBuf> {
     let package = match name {
         LIGHTS => Package::lights()?,
         UART => Package::uart()?,
+        EDITED => Package::lights()?.with_edited_apply(),
         _ if EXAMPLES.contains(&name) => {
             package_around(&board_directory(&board_name(name)).join(MAIN))?
         }
@@ -275,13 +278,16 @@ mod tests {
 
     #[test]
     fn an_example_brings_each_of_its_modules_once() {
-        for (package, module) in [(UART, "reset.rs"), ("boards/pico-pump", "pump.rs")] {
+        for (package, names) in [
+            (UART, &["image.rs", "reset.rs"][..]),
+            ("boards/pico-pump", &["pump.rs"]),
+        ] {
             let main = root().join(format!("embedded-example/{package}/src/main.rs"));
             let modules = example(&main).unwrap().modules;
-            assert!(
-                matches!(&modules[..], [file] if file.ends_with(module) && file.exists()),
-                "{modules:?}"
-            );
+            let files = modules.iter().filter(|file| file.exists());
+            let files = Vec::from_iter(files.filter_map(|file| file.file_name()));
+            assert_eq!(files, names);
+            assert_eq!(modules.len(), names.len());
         }
     }
 

@@ -76,11 +76,14 @@ pub(crate) fn test_file(file: &str, programs: &Path) -> Result<()> {
         .env("RAFTBARE_FIRMWARE", programs))
 }
 
-/// Builds the package that `cargo xtask firmware new` writes. For the Nucleo, also builds it with the board crate's layout,
-/// and padded.
+/// Builds the package that `cargo xtask firmware new` writes, also with an edited `apply`. For the Nucleo, also builds it with the
+/// board crate's layout, and padded.
 fn build_lights(chip: &Chip) -> Result<()> {
     let board = boards::find(chip.board)?;
-    let mut variants = vec![("", Package::lights_for(board)?)];
+    let mut variants = vec![
+        ("", Package::lights_for(board)?),
+        ("-edited", Package::lights_for(board)?.with_edited_apply()),
+    ];
     if chip.board == NUCLEO.board {
         let mut package = Package::lights_for(board)?;
         package.copy(&board_directory(board.package), MEMORY_MAP)?;

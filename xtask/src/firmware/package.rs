@@ -44,7 +44,7 @@ impl Package {
     }
 
     pub(super) fn uart() -> Result<Self> {
-        Self::example(UART, &["src/reset.rs", script_of(UART)])
+        Self::example(UART, &["src/image.rs", "src/reset.rs", script_of(UART)])
     }
 
     /// The example `lights` for a board, with a memory map of its own.
@@ -67,6 +67,12 @@ impl Package {
             package.copy(&example_directory(LIGHTS), script_of(LIGHTS))?;
         }
         Ok(package)
+    }
+
+    /// Edits the `apply` of `lights`, so that stored presses get another result.
+    pub(super) fn with_edited_apply(mut self) -> Self {
+        self.edit(MAIN, |text| text.replace("= !self.0;", "= false;"));
+        self
     }
 
     /// Makes the board's libraries, which do not compile for a host, dependencies only of builds for the board.

@@ -19,6 +19,7 @@ use super::metadata::{Decisions, Metadata, MetadataRows};
 use super::sessions::{Sessions, Written};
 use crate::codec::format::{self, FormatError};
 use crate::codec::round_trip::check_encoding;
+use crate::codec::sum::sum_of;
 use crate::driver::Fault;
 use crate::driver::ReplicatedState;
 use crate::machine::StateMachine;
@@ -179,7 +180,8 @@ impl<M: RawMachine> Replicated<M> {
     }
 
     /// Returns the initial state, with the same session limit.
-    pub(crate) fn blank(&self) -> Self
+    #[must_use]
+    pub fn blank(&self) -> Self
     where
         M: Default,
     {
@@ -318,6 +320,24 @@ impl<M: StateMachine> Replicated<M> {
     /// Returns the number of bytes of the user's state in a snapshot.
     pub fn state_len(&self) -> usize {
         postcard::serialize_with_flavor(&self.machine, Size::default()).unwrap_or(0)
+    }
+
+    /// Returns a checksum of the user's state, without allocating. It ignores the order within collections.
+    pub fn state_sum(&self) -> Option<u32> {
+        sum_of(&self.machine)
+    }
+
+    /// Returns whether [`upgrade`](StateMachine::upgrade) from this version reads the whole state, and leaves it as it is, as
+    /// its default does.
+    pub fn survives_upgrade(self, version: u32) -> bool {
+        let (sum, mut bytes) = (self.state_sum(), Vec::with_capacity(self.state_len() + 1));
+        let is_saved = self.machine.save(&mut bytes).is_ok();
+        drop(self);
+        let upgraded_sum = |bytes: &[u8]| M::upgrade(version, bytes).map(|state| sum_of(&state));
+        let is_kept = is_saved && upgraded_sum(&bytes) == Some(sum);
+        // An `upgrade` that ignores further bytes can have skipped an appended field, and then given it the same default.
+        bytes.push(0);
+        is_kept && upgraded_sum(&bytes).is_none()
     }
 
     /// Returns a snapshot, without allocating more than it needs. Fails if serde leaves out a field.

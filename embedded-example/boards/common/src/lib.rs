@@ -47,6 +47,7 @@
 
 mod allocator;
 mod heap;
+mod image;
 mod panic;
 mod reset;
 mod rest;

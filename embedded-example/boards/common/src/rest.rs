@@ -1,6 +1,6 @@
 //! [`Rest`]: the LED, the watchdog, and the memory figures.
 
-use core::cell::RefCell;
+use core::cell::{OnceCell, RefCell};
 use core::mem::MaybeUninit;
 
 use embedded_hal::digital::{OutputPin, PinState};
@@ -23,6 +23,7 @@ pub struct Rest<L, W> {
     is_inverted: bool,
     watchdog: RefCell<W>,
     start_reason: &'static str,
+    image_id: OnceCell<u32>,
 }
 
 impl<L, W> Rest<L, W> {
@@ -32,6 +33,7 @@ impl<L, W> Rest<L, W> {
             is_inverted,
             watchdog: RefCell::new(watchdog),
             start_reason,
+            image_id: OnceCell::new(),
         }
     }
 }
@@ -61,6 +63,10 @@ impl<L: OutputPin, W: Watchdog> Board for Rest<L, W> {
 
     fn start_reason(&self) -> &'static str {
         self.start_reason
+    }
+
+    fn image_id(&self) -> Option<u32> {
+        Some(*self.image_id.get_or_init(crate::image::checksum))
     }
 
     fn leave_note(note: &Note) {

@@ -253,6 +253,15 @@ impl Board for Rest {
         self.start_reason
     }
 
+    fn image_id(&self) -> Option<u32> {
+        unsafe extern "C" {
+            static esp_app_desc: [u32; 64];
+        }
+        // SAFETY: the bootloader needs this descriptor. At byte 144, `espflash` writes the SHA-256 of the ELF file into it.
+        let id = unsafe { (&raw const esp_app_desc[144 / 4]).read_volatile() };
+        (id != 0).then_some(id)
+    }
+
     fn leave_note(note: &Note) {
         // SAFETY: a board has one node, and only its task uses this memory.
         unsafe { (&raw mut WORK).write_volatile(note.0) };

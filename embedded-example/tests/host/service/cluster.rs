@@ -15,6 +15,16 @@ pub(crate) struct Bare;
 
 impl Board for Bare {}
 
+/// A board whose firmware can have an image ID.
+pub(crate) struct Image(pub(crate) Option<u32>);
+
+impl Board for Image {
+    fn image_id(&self) -> Option<u32> {
+        let Self(id) = self;
+        *id
+    }
+}
+
 /// Boards with a service each.
 pub(crate) struct Cluster<M: 'static = Numbers> {
     pub(crate) boards: Boards,
@@ -47,13 +57,22 @@ impl<M: StateMachine> Cluster<M> {
 
     /// Restarts a board with the firmware of any state machine.
     pub(crate) fn install<F: StateMachine>(&mut self, id: usize) -> &'static Service<F> {
+        self.install_on(id, Image(Some(1)))
+    }
+
+    /// Like [`install`](Self::install), with this `Board`.
+    pub(crate) fn install_on<F: StateMachine>(
+        &mut self,
+        id: usize,
+        board: impl Board + 'static,
+    ) -> &'static Service<F> {
         self.boards.power_off(id);
         let service = new_service();
         let (first_nodes, seed) = (&self.first_nodes, self.seed);
         self.boards.power_on(id, |parts| {
             let seed = seed.unwrap_or(parts.seed);
             let config = (self.configure)(Config::new(parts.id, seed).first_nodes(first_nodes));
-            Box::pin(async move { service.run(config, parts.ports, parts.store, Bare).await })
+            Box::pin(async move { service.run(config, parts.ports, parts.store, board).await })
         });
         service
     }

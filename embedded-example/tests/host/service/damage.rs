@@ -18,6 +18,9 @@ impl Cluster {
     }
 }
 
+/// The bytes of a commit mark with an image ID, and without variants.
+const MARK_LEN: usize = 45;
+
 #[test]
 fn a_board_is_healthy_exactly_if_it_would_start_again() {
     let mut cluster = Cluster::started(1, 1);
@@ -42,7 +45,7 @@ fn a_board_is_healthy_exactly_if_it_would_start_again() {
     for (address, is_healthy, image) in verdicts {
         cluster.swap(1, Some(image));
         // A boot takes damage in the last item for a torn write, but only until another item follows.
-        let starts = cluster.read(1) == numbers && end - address >= 20;
+        let starts = cluster.read(1) == numbers && end - address >= MARK_LEN;
         assert_eq!(is_healthy, starts, "at {address}");
     }
 }
@@ -51,8 +54,8 @@ fn a_board_is_healthy_exactly_if_it_would_start_again() {
 fn a_store_of_one_sector_with_a_damaged_header_is_refused_and_kept() {
     let mut cluster = Cluster::started(1, 6);
     let intact = cluster.boards.image(1);
-    // The first sector has only a header. The second sector has the log.
-    for (sector, zeros) in [(0, 1), (1, 1), (1, 32)] {
+    // The first sector has only a header. The third sector has the log.
+    for (sector, zeros) in [(0, 1), (2, 1), (2, 32)] {
         let mut image = vec![0xff; intact.len()];
         image[..4096].copy_from_slice(&intact[sector * 4096..][..4096]);
         image[..zeros].fill(0);

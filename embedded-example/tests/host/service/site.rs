@@ -14,7 +14,7 @@ use raftbare_embedded::link::{Kind, MAX_PAYLOAD, Network};
 use raftbare_embedded::service::{Config, Service};
 use raftbare_embedded::store::{Layout, Store};
 
-use super::{Bare, new_service};
+use super::{Image, new_service};
 use crate::support::boards::{Boards, Program};
 use crate::support::nor::{Memory, Nor};
 use crate::support::task::Task;
@@ -125,9 +125,21 @@ impl Site {
         );
         let node = Task::new(async move {
             match id {
-                1 => service.run_on(config, &post, stores.0, Bare).await,
-                2 => service.run_on(config, &post, stores.1, Bare).await,
-                _ => service.run_on(config, &post, stores.2, Bare).await,
+                1 => {
+                    service
+                        .run_on(config, &post, stores.0, Image(Some(1)))
+                        .await
+                }
+                2 => {
+                    service
+                        .run_on(config, &post, stores.1, Image(Some(1)))
+                        .await
+                }
+                _ => {
+                    service
+                        .run_on(config, &post, stores.2, Image(Some(1)))
+                        .await
+                }
             }
         });
         let both = join(node, Task::new(task(service)));
