@@ -157,8 +157,10 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + 'static {
 
     /// Decodes a state that an older [version](Self::VERSION) has stored. Default: decodes it as the current type.
     ///
-    /// A server refuses to start with the default if a field or a variant of the state has moved. To tell your method
-    /// from the default, the server then calls it with empty bytes, so return `None` instead of panicking.
+    /// A server refuses to start with the default if a field or a variant of the state has moved.
+    ///
+    /// **Return `None` for bytes that you cannot read, and do not panic.** To check new code, servers and boards call this
+    /// with other bytes too. A panic there can cost a restart.
     ///
     /// Use [`decode`](crate::decode) with the old type. Each node calls this at a different log index. So give new
     /// fields their `Default` values, and do not change them in `apply` until their version is finalized.

@@ -48,6 +48,28 @@ impl Shapes {
         }
     }
 
+    /// Returns what is left of the shapes after any renaming, and any change of a number's width.
+    pub(crate) fn layout(&self) -> impl Serialize {
+        let Self(shapes) = self;
+        let parts = |shape: &Shape| {
+            let has_parts = |&index: &usize| !shapes[index].parts.is_empty();
+            let nested = shape
+                .parts
+                .iter()
+                .map(|part| part.shape.as_ref().is_some_and(has_parts));
+            (shape.kind, Vec::from_iter(nested))
+        };
+        let compounds = shapes.iter().filter(|shape| !shape.parts.is_empty());
+        Vec::from_iter(compounds.map(parts))
+    }
+
+    /// Returns the names of all fields and variants.
+    pub(crate) fn part_names(&self) -> Vec<&String> {
+        let Self(shapes) = self;
+        let parts = shapes.iter().flat_map(|shape| &shape.parts);
+        parts.flat_map(|part| &part.names).collect()
+    }
+
     /// Returns the number of types.
     pub(crate) fn count(&self) -> usize {
         self.0.len()

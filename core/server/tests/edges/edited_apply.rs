@@ -5,7 +5,10 @@ use std::path::{Path, PathBuf};
 
 use raftbare_kit::Cluster;
 use raftbare_kit::wait::{TIMEOUT, until, until_ok};
-use raftbare_server::{Builder, Service, StopKind, recover, restore};
+use raftbare_server::{
+    Builder, Context, Service, StateMachine, StopKind, decode, recover, restore,
+};
+use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
 use self::stock::Command::{Add, Label, Pad, Poison, Tag};
@@ -85,6 +88,68 @@ async fn each_edit_of_old_results_is_refused_before_anything_is_changed() {
     // The way on for a developer.
     fs::remove_file(record(dir)).unwrap();
     assert_eq!(run::<Limited>(dir, []).await, 0);
+}
+
+/// Defines a state machine whose responses show nothing.
+macro_rules! silent {
+    ($name:ident { $field:ident: $type:ty }, $version:literal, $factor:literal $(, $upgrade:expr)?) => {
+        #[derive(Default, Serialize, Deserialize)]
+        struct $name {
+            $field: $type,
+        }
+
+        impl StateMachine for $name {
+            type Command = u8;
+            type Answer = ();
+            const VERSION: u32 = $version;
+
+            fn apply(&mut self, items: u8, _: &Context) {
+                self.$field += <$type>::from(items) * $factor;
+            }
+
+            $(fn upgrade(_: u32, state: &[u8]) -> Option<Self> {
+                $upgrade(state)
+            })?
+        }
+    };
+}
+
+#[tokio::test]
+async fn a_renaming_hides_no_edit_and_no_correct_upgrade_is_taken_for_one() {
+    silent!(Items { items: u32 }, 0, 1);
+    silent!(Renamed { count: u64 }, 0, 1);
+    silent!(Edited { count: u32 }, 0, 2);
+    silent!(EditedV1 { count: u32 }, 1, 2);
+    silent!(
+        Replaced { alarms: u32 },
+        1,
+        0,
+        |_| Some(Replaced::default())
+    );
+    silent!(Trusting { grams: u32 }, 1, 1_000, |state| Some(Trusting {
+        grams: 1_000 * decode::<u32>(state).unwrap()
+    }));
+    async fn starts<M: StateMachine<Command = u8> + Send>(dir: &TempDir) -> bool {
+        let start = Service::<M>::builder(1, dir.path())
+            .hold_upgrades(true)
+            .timeout(TIMEOUT);
+        let Ok(node) = start.start().await else {
+            return false;
+        };
+        node.write(5).await.unwrap();
+        node.watch(|_| ()).next().await.unwrap();
+        node.shutdown().await.unwrap();
+        true
+    }
+    let dir = &TempDir::new().unwrap();
+    assert!(starts::<Items>(dir).await);
+    assert!(!starts::<Edited>(dir).await);
+    assert!(!starts::<EditedV1>(dir).await);
+    assert!(!starts::<EditedV1>(dir).await);
+    assert!(starts::<Renamed>(dir).await);
+    assert!(starts::<Replaced>(dir).await);
+    assert!(starts::<Items>(dir).await);
+    assert!(starts::<Trusting>(dir).await);
 }
 
 #[tokio::test]

@@ -8,15 +8,14 @@ use std::path::Path;
 
 use raftbare::replica::Replica;
 use raftbare::{LogIndex, LogPosition};
+use raftbare_service::StateMachine;
 use raftbare_service::driver::ReplicatedState as _;
-use raftbare_service::engine::Replicated;
-use raftbare_service::{StateMachine, encode};
+use raftbare_service::engine::{Replicated, has_default_upgrade};
 
 use super::hashes::{Hashes, cheap_clones, has_unstable_digest};
 use super::replay_record::{Record, Responses};
 use crate::storage::log::{Payload, Store};
 use crate::storage::markers;
-use crate::util::digest::digest;
 use crate::{Action, Stop, StopKind};
 
 /// Fails if this binary is new, and gets another state from the log. If the states are not comparable, the responses decide.
@@ -42,7 +41,7 @@ pub(crate) fn check_replay<M: StateMachine>(
     let compare = AssertUnwindSafe(|| {
         let (state, responses) = replay::<M>(&previous, replica, store)?;
         own.responses = responses;
-        difference(&previous, &own, &state)
+        difference(&previous, &own, state, &path)
     });
     // At a panic, and at data that it cannot read, the running node halts apply, which changes no result.
     let Ok(Some(difference)) = catch_unwind(compare) else {
@@ -94,9 +93,10 @@ fn replay<M: StateMachine>(
 fn difference<M: StateMachine>(
     previous: &Record,
     own: &Record,
-    state: &Replicated<M>,
+    state: Replicated<M>,
+    path: &Path,
 ) -> Option<&'static str> {
-    let (hashes, _) = Hashes::of(state)?;
+    let (hashes, _) = Hashes::of(&state)?;
     // With an equal state, a response may change, as by a corrected error text.
     if previous
         .state
@@ -108,19 +108,33 @@ fn difference<M: StateMachine>(
         return Some("other responses");
     }
     let is_comparable = previous.state.is_some()
-        && previous.types == own.types
-        && (previous.version == own.version || upgrade_keeps(previous.version, state.machine()))
-        && !has_unstable_digest(state, cheap_clones(state).max(1));
+        && previous.types.has_places_of(own.types)
+        && !has_unstable_digest(&state, cheap_clones(&state).max(1))
+        && (previous.version == own.version || upgrade_keeps(previous, own, state, path));
     is_comparable.then_some("another state")
 }
 
 /// Returns whether `upgrade` leaves this state as it is. Otherwise the new version stores the same data in another way, such as
 /// grams instead of kilograms.
-fn upgrade_keeps<M: StateMachine>(version: u32, state: &M) -> bool {
-    // `upgrade` may panic at these bytes, which no old version has written.
-    if cfg!(not(panic = "unwind")) {
+fn upgrade_keeps<M: StateMachine>(
+    previous: &Record,
+    own: &Record,
+    state: Replicated<M>,
+    path: &Path,
+) -> bool {
+    // `upgrade` may panic at bytes that no old version has written. If that ends the process, the next start leaves this out.
+    let without_state = Record {
+        state: None,
+        ..*previous
+    };
+    if without_state.write(path).is_err() {
         return false;
     }
-    let upgraded = encode(state).and_then(|bytes| M::upgrade(version, &bytes));
-    upgraded.is_some_and(|upgraded| digest(&upgraded) == digest(state))
+    // With another name, an `upgrade` can have replaced a field by one that starts afresh.
+    let is_kept = match previous.types == own.types {
+        true => state.survives_upgrade(previous.version),
+        false => has_default_upgrade::<M>(previous.version),
+    };
+    let _ = previous.write(path);
+    is_kept
 }

@@ -40,18 +40,45 @@ static EXECUTABLE: LazyLock<Option<u32>> = LazyLock::new(|| {
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(super) struct Record {
     /// The ID of the store. The file of a custom store lies beside that store, and can outlive it.
-    store: u64,
+    pub(super) store: u64,
     /// Identifies the executable, and the state machine in it.
     pub(super) binary: u64,
     pub(super) version: u32,
-    /// The digest of the state's [`Shapes`].
-    pub(super) types: u64,
+    pub(super) types: Types,
     pub(super) responses: Responses,
     /// The cluster time of the last command. It shows that the log still has the same entries, as it may not after `recover`.
     pub(super) time_ms: u64,
     pub(super) last_skipped: Option<u64>,
     /// The state after the last command. `None` if it cannot be decoded, because correcting its type changes its hashes.
     pub(super) state: Option<Hashes>,
+}
+
+/// Digests of the state's [`Shapes`]. The order of the fields is a stored format.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Types {
+    layout: u64,
+    /// Of the names of fields and variants, in their order.
+    names: u64,
+    sorted_names: u64,
+}
+
+impl Types {
+    fn of(shapes: &Shapes) -> Self {
+        let mut part_names = shapes.part_names();
+        let names = digest(&part_names).unwrap_or(0);
+        part_names.sort_unstable();
+        Self {
+            layout: digest(&shapes.layout()).unwrap_or(0),
+            names,
+            sorted_names: digest(&part_names).unwrap_or(0),
+        }
+    }
+
+    /// Returns whether each value has the same place in both types, although perhaps another name.
+    pub(super) fn has_places_of(self, other: Self) -> bool {
+        let is_reordered = self.names != other.names && self.sorted_names == other.sorted_names;
+        self.layout == other.layout && !is_reordered
+    }
 }
 
 /// A hash of the responses to the commands in a range of the log. The order of the fields is a stored format.
@@ -95,7 +122,7 @@ impl Record {
             store,
             binary: digest(&(*EXECUTABLE, type_name::<M>())).unwrap_or(0),
             version: M::VERSION,
-            types: digest(&Shapes::of::<M>()).unwrap_or(0),
+            types: Types::of(&Shapes::of::<M>()),
             responses: Responses::after(0),
             time_ms: 0,
             last_skipped: None,
@@ -114,7 +141,7 @@ impl Record {
         (record.store == store && checksum(&encode(&record)?) == sum).then_some(record)
     }
 
-    fn write(&self, path: &Path) -> io::Result<()> {
+    pub(super) fn write(&self, path: &Path) -> io::Result<()> {
         let bytes = encode(self).and_then(|bytes| encode(&(self, checksum(&bytes))));
         let bytes = bytes.ok_or(io::ErrorKind::InvalidData)?;
         private_file().create(true).open(path)?.write_all(&bytes)
@@ -185,13 +212,14 @@ mod tests {
     fn the_format_is_unchanged_and_any_damage_is_noticed() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let bytes = [
-            1, 2, 3, 4, 5, 6, 7, 8, 1, 9, 1, 10, 11, 199, 149, 172, 186, 2,
+            1, 2, 3, 4, 12, 13, 5, 6, 7, 8, 1, 9, 1, 10, 11, 192, 190, 214, 191, 4,
         ];
         fs::write(&file, bytes).unwrap();
         let record = Record::read(file.path(), 1).unwrap();
         assert_eq!(
             format!("{record:?}"),
-            "Record { store: 1, binary: 2, version: 3, types: 4, responses: Responses { after: 5, last: 6, hash: 7 }, \
+            "Record { store: 1, binary: 2, version: 3, types: Types { layout: 4, names: 12, sorted_names: 13 }, \
+             responses: Responses { after: 5, last: 6, hash: 7 }, \
              time_ms: 8, last_skipped: Some(9), state: Some(Hashes { checksum: 10, digest: 11 }) }"
         );
         assert!(Record::read(file.path(), 2).is_none());
