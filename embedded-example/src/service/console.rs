@@ -65,8 +65,8 @@ fn say_members(console: &Console, status: &Status, versions: Option<VersionProbl
     }
     for id in members.differing.iter() {
         console.say(format_args!(
-            "* node {id} has another state than this node: install one firmware with a deterministic `apply` on all boards. If \
-             that does not help, read the data at each board, and replace one whose data is wrong"
+            "* node {id} has another state: `apply` differs, or is not deterministic. Read the data at each board. Give each wrong \
+             one a correct firmware with `accept_changed_data()`. If it stays wrong, remove and replace it"
         ));
     }
     // These come last, because the missing boards must be replaced first.

@@ -3,7 +3,11 @@
 //! Each announcement carries a recent [`StateSum`] of its sender. The leader's reports are announcements, so equal boards
 //! send nothing extra. A board that sees a difference asks the members in turn. So all of them learn of it, and of its end.
 //!
+//! Only sums of the same index are comparable. So all boards take them at the same places: at each eighth entry, and in a pause.
+//!
 //! A verdict changes only the status: with two boards, or with a rebuilt majority, nobody can know which state is right.
+
+use core::mem::replace;
 
 use raftbare_service::StateMachine;
 
@@ -17,7 +21,12 @@ use crate::link::{Network, NodeSet};
 /// The pause between two requests. Boards that are not deterministic differ for good, which must not crowd their bus.
 const REQUEST_INTERVAL_MS: u64 = 2_000;
 
+/// The distance between the sums of a busy board, in entries.
+const PERIOD: u32 = 8;
+
 pub(super) struct Divergence {
+    /// The low bits of the applied index at the last tick.
+    ticked_index: u32,
     /// The boards whose last comparable sum differed from this board's.
     differing: NodeSet,
     /// The members that were asked in this round.
@@ -27,10 +36,16 @@ pub(super) struct Divergence {
 
 impl Divergence {
     pub(super) const NONE: Self = Self {
+        ticked_index: 0,
         differing: NodeSet::EMPTY,
         asked: NodeSet::EMPTY,
         next_request_ms: 0,
     };
+}
+
+/// Shortens the pause before an announcement. With periodic writes, it could otherwise always arrive between two boards' sums.
+pub(super) fn jitter_ms(applied: u64) -> u64 {
+    (applied as u8).wrapping_mul(61).into()
 }
 
 impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
@@ -57,17 +72,22 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         }
     }
 
-    /// Renews this board's sum if `is_due`, and returns the members whose states differ. Call this in each turn.
-    pub(super) fn track_states(&mut self, members: NodeSet, is_due: bool, now_ms: u64) -> NodeSet {
+    /// Renews this board's sum, and returns the members whose states differ. Call this in each turn, and twice a second with
+    /// `is_tick`.
+    pub(super) fn track_states(&mut self, members: NodeSet, is_tick: bool, now_ms: u64) -> NodeSet {
         if !self.has_sum() {
             self.gate.state = None;
             return NodeSet::EMPTY;
         }
         let index = self.engine.applied();
-        if is_due && self.gate.state.is_none_or(|own| own.index != index as u32) {
+        let low = index as u32;
+        let is_pause = is_tick && replace(&mut self.divergence.ticked_index, low) == low;
+        if (is_pause || low.is_multiple_of(PERIOD))
+            && self.gate.state.is_none_or(|own| own.index != low)
+        {
             let sum = images::sum::<M, B>(self.engine.replicated(), index);
             self.gate.state = sum.map(|sum| StateSum {
-                index: index as u32,
+                index: low,
                 version: M::VERSION,
                 sum,
             });
@@ -80,7 +100,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             match members.without(divergence.asked).iter().next() {
                 Some(to) => {
                     divergence.asked.insert(to);
-                    divergence.next_request_ms = now_ms + REQUEST_INTERVAL_MS;
+                    divergence.next_request_ms = now_ms + REQUEST_INTERVAL_MS - jitter_ms(index);
                     self.gate.ask(Some(node), NodeSet(1 << to));
                 }
                 None => divergence.asked = NodeSet::EMPTY,

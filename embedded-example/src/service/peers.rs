@@ -4,6 +4,7 @@ use raftbare::NodeId;
 use raftbare_service::StateMachine;
 use raftbare_service::engine::MemberState;
 
+use super::divergence::jitter_ms;
 use super::event_loop::EventLoop;
 use super::liveness::Liveness;
 use super::member_slot::{MemberSlot, awaited_address, replacement_mark};
@@ -173,7 +174,8 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
                 self.next_report_ms = self.next_report_ms.min(now_ms + REPORT_DELAY_MS);
             }
             if now_ms >= self.next_report_ms {
-                self.next_report_ms = now_ms + REPORT_INTERVAL_MS;
+                self.next_report_ms =
+                    now_ms + REPORT_INTERVAL_MS - jitter_ms(self.engine.applied());
                 for to in all.iter() {
                     self.gate.tell(to, Subject::Absent(absent));
                 }

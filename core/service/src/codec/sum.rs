@@ -1,17 +1,34 @@
 //! [`sum_of`]: a checksum of the numbers in a value. Boards store it, so its result is a stored format.
 //!
 //! Equal states must have equal sums, even in a firmware that was rebuilt or tidied up. So the sum ignores names, the width of
-//! numbers, the nesting of structs, appended fields that are zero or empty, and the order within a collection, in which equal
-//! hash maps differ. It does depend on the positions of fields and of the elements of arrays.
+//! numbers, the nesting of structs, appended fields that are zero or empty, and the order of maps and sets. It does depend on the
+//! positions of fields, and on the order of texts, arrays and [lists](is_list).
 
+use core::any::type_name;
 use core::fmt::{self, Display, Error, Write};
+use core::mem::take;
 
 use serde::ser::{self, Serialize, Serializer};
 
 /// Returns `None` if the value cannot be serialized. This allocates nothing.
 pub(crate) fn sum_of(value: &(impl Serialize + ?Sized)) -> Option<u32> {
     let mut sum = Sum::default();
-    value.serialize(&mut sum).ok().map(|()| sum.total)
+    sum.add_value(value).ok().map(|()| sum.total)
+}
+
+/// To serde, a set is a sequence, and only the name of its type tells them apart. An unknown collection counts as a set: that can
+/// hide a difference, but never invents one.
+#[expect(
+    clippy::inline_always,
+    reason = "folded to a constant, this leaves no name in a firmware"
+)]
+#[inline(always)]
+fn is_list<T: ?Sized>() -> bool {
+    let ([b'&', name @ ..] | name) = type_name::<T>().as_bytes();
+    name.first_chunk() == Some(b"alloc::vec::")
+        || name.first_chunk() == Some(b"alloc::collections::vec_deque::")
+        || name.first_chunk() == Some(b"heapless::vec::")
+        || name.first_chunk() == Some(b"heapless::deque::")
 }
 
 #[derive(Default)]
@@ -19,6 +36,8 @@ struct Sum {
     total: u32,
     /// The position of the last number. All elements of a collection share one position.
     place: u32,
+    /// Whether the value that is being added is a list.
+    is_list: bool,
 }
 
 impl Sum {
@@ -39,28 +58,44 @@ impl Sum {
         self.add(number as u32 ^ ((number >> 32) as u32).wrapping_mul(0x85eb_ca6b));
     }
 
+    fn add_value<T: Serialize + ?Sized>(&mut self, value: &T) -> fmt::Result {
+        self.is_list = is_list::<T>();
+        value.serialize(self)
+    }
+
     /// Begins a collection.
-    fn items(&mut self) -> Items<'_> {
+    fn items(&mut self, is_ordered: bool) -> Items<'_> {
         self.push(0);
-        Items(self, Self::default())
+        Items {
+            parent: self,
+            element: Self::default(),
+            tag: 1,
+            step: if is_ordered { 0x85eb_ca6b } else { 0 },
+        }
     }
 }
 
-/// The sum of a value, and that of the current element of its collection.
-struct Items<'a>(&'a mut Sum, Sum);
+struct Items<'a> {
+    parent: &'a mut Sum,
+    /// The sum of the current element.
+    element: Sum,
+    /// Makes an element count even if it is zero. If the order counts, it grows by `step` with each element.
+    tag: u32,
+    step: u32,
+}
 
 impl Items<'_> {
     #[inline(never)]
     fn end_element(&mut self) {
-        // An element that is zero counts too.
-        self.0.add(core::mem::take(&mut self.1).total ^ 1);
+        self.parent.add(take(&mut self.element).total ^ self.tag);
+        self.tag = self.tag.wrapping_add(self.step);
     }
 
     /// `serde_bytes` must not change the sum of a `Vec<u8>`.
     #[inline(never)]
     fn extend(&mut self, bytes: &[u8]) {
         for &byte in bytes {
-            self.1.push(byte.into());
+            self.element.push(byte.into());
             self.end_element();
         }
     }
@@ -123,14 +158,14 @@ impl<'a> Serializer for &'a mut Sum {
         self:
         serialize_f32(number: f32) -> () { self.push(float(number.to_bits().into(), f32::INFINITY.to_bits().into(), 1 << 31)) }
         serialize_f64(number: f64) -> () { self.push(float(number.to_bits(), f64::INFINITY.to_bits(), 1 << 63)) }
-        serialize_str(text: &str) -> () { self.items().extend(text.as_bytes()) }
-        serialize_bytes(bytes: &[u8]) -> () { self.items().extend(bytes) }
+        serialize_str(text: &str) -> () { self.items(true).extend(text.as_bytes()) }
+        serialize_bytes(bytes: &[u8]) -> () { self.items(true).extend(bytes) }
         serialize_none() -> () { self.push(0) }
         serialize_unit() -> () {}
         serialize_unit_struct(_: Name) -> () {}
         serialize_unit_variant(_: Name, index: u32, _: Name) -> () { self.push(index.into()) }
-        serialize_seq(_: Option<usize>) -> Items<'a> { self.items() }
-        serialize_map(_: Option<usize>) -> Items<'a> { self.items() }
+        serialize_seq(_: Option<usize>) -> Items<'a> { self.items(self.is_list) }
+        serialize_map(_: Option<usize>) -> Items<'a> { self.items(false) }
         serialize_tuple(_: usize) -> Self { self }
         serialize_tuple_struct(_: Name, _: usize) -> Self { self }
         serialize_struct(_: Name, _: usize) -> Self { self }
@@ -143,7 +178,7 @@ impl<'a> Serializer for &'a mut Sum {
     }
 
     fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _: Name, value: &T) -> fmt::Result {
-        value.serialize(self)
+        self.add_value(value)
     }
 
     fn serialize_newtype_variant<T: Serialize + ?Sized>(
@@ -154,11 +189,11 @@ impl<'a> Serializer for &'a mut Sum {
         value: &T,
     ) -> fmt::Result {
         self.push(index.into());
-        value.serialize(self)
+        self.add_value(value)
     }
 
     fn collect_str<T: Display + ?Sized>(self, value: &T) -> fmt::Result {
-        write!(self.items(), "{value}")
+        write!(self.items(true), "{value}")
     }
 
     fn is_human_readable(&self) -> bool {
@@ -174,7 +209,7 @@ macro_rules! parts {
             type Error = Error;
 
             $(fn $method<T: Serialize + ?Sized>(&mut $this, $(_: $name,)? value: &T) -> fmt::Result {
-                value.serialize(&mut $sum)?;
+                $sum.add_value(value)?;
                 $($this.$then();)?
                 Ok(())
             })+
@@ -186,30 +221,28 @@ macro_rules! parts {
 
 parts! {
     self:
-    SerializeSeq for Items<'_> { serialize_element(): self.1, end_element; }
-    SerializeMap for Items<'_> { serialize_key(): self.1; serialize_value(): self.1, end_element; }
-    SerializeTuple for &mut Sum { serialize_element(): **self; }
-    SerializeTupleStruct for &mut Sum { serialize_field(): **self; }
-    SerializeTupleVariant for &mut Sum { serialize_field(): **self; }
-    SerializeStruct for &mut Sum { serialize_field(Name): **self; }
-    SerializeStructVariant for &mut Sum { serialize_field(Name): **self; }
+    SerializeSeq for Items<'_> { serialize_element(): self.element, end_element; }
+    SerializeMap for Items<'_> { serialize_key(): self.element; serialize_value(): self.element, end_element; }
+    SerializeTuple for &mut Sum { serialize_element(): self; }
+    SerializeTupleStruct for &mut Sum { serialize_field(): self; }
+    SerializeTupleVariant for &mut Sum { serialize_field(): self; }
+    SerializeStruct for &mut Sum { serialize_field(Name): self; }
+    SerializeStructVariant for &mut Sum { serialize_field(Name): self; }
 }
 
 #[cfg(test)]
 mod tests {
-    use alloc::collections::BTreeMap;
+    use alloc::collections::{BTreeMap, BinaryHeap, VecDeque};
     use alloc::vec;
 
-    use super::sum_of;
+    use super::{is_list, sum_of};
 
     #[test]
     fn only_the_numbers_and_their_positions_count() {
         let sum = sum_of(&(7_u8, -2_i8, vec![(1_u8, "ab"), (2, "")], [true, false]));
-        let map = BTreeMap::from([(1_u32, &b"ab"[..]), (2, b"")]);
-        assert_eq!(sum, sum_of(&((7_u64, -2_i32), map, true, false, "", 0)));
-        assert_eq!(sum_of(&vec![1, 2]), sum_of(&vec![2, 1]));
+        let list = VecDeque::from([(1_u32, b"ab".to_vec()), (2, vec![])]);
+        assert_eq!(sum, sum_of(&((7_u64, -2_i32), list, true, false, "", 0)));
         assert_ne!(sum_of(&[true, false]), sum_of(&[false, true]));
-        assert_ne!(sum_of(&vec![(1, 3), (2, 4)]), sum_of(&vec![(1, 4), (2, 3)]));
         assert_ne!(sum_of(&vec![0]), sum_of(&vec![0, 0]));
         assert_eq!(
             sum_of(&(f32::NAN, f64::NAN)),
@@ -217,6 +250,21 @@ mod tests {
         );
         assert_ne!(sum_of(&f32::INFINITY), sum_of(&f32::NEG_INFINITY));
         // Another result would make the next release refuse every store.
-        assert_eq!(sum, Some(3_882_485_292));
+        assert_eq!(
+            sum_of(&(sum, BTreeMap::from([(1, 0.5), (2, 0.0)]))),
+            Some(2_290_981_189)
+        );
+    }
+
+    #[test]
+    fn the_order_counts_in_lists_and_texts_but_not_in_other_collections() {
+        let in_map = |list| sum_of(&BTreeMap::from([(1, list)]));
+        assert_ne!(in_map(vec![true, false]), in_map(vec![false, true]));
+        assert_ne!(sum_of(&Some("ab")), sum_of(&Some("ba")));
+        assert!(is_list::<heapless::Vec<u8, 2>>() && is_list::<&heapless::Deque<u8, 2>>());
+        let heap = |numbers: [u8; 3]| sum_of(&vec![BinaryHeap::from(numbers)]);
+        assert_eq!(heap([3, 1, 2]), heap([3, 2, 1]));
+        let map = |values: [u8; 2]| sum_of(&BTreeMap::from_iter((1..).zip(values)));
+        assert_ne!(map([3, 4]), map([4, 3]));
     }
 }

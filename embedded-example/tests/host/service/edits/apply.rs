@@ -24,12 +24,19 @@ fn an_edit_is_refused_at_all_boards_and_the_previous_image_finds_the_data() {
 
 #[test]
 fn two_swapped_outputs_are_refused() {
-    machine!(Lamps([bool; 2]), usize, 0, |lamps, at| lamps[at] = true);
-    machine!(Swapped([bool; 2]), usize, 0, |lamps, at| lamps[1 - at] =
-        true);
-    let mut bench = Bench::new(1, 1);
-    bench.fill::<Lamps>([0]);
-    assert_eq!(bench.boot(|_: &Swapped| ()), changed());
+    macro_rules! each {
+        ($($state:ty: $dark:expr;)*) => {$({
+            machine!(Lamps($state), usize, 0, |lamps, at| { *lamps = $dark; lamps[at] = true });
+            machine!(Swapped($state), usize, 0, |lamps, at| { *lamps = $dark; lamps[1 - at] = true });
+            let mut bench = Bench::new(1, 1);
+            bench.fill::<Lamps>([0]);
+            assert_eq!(bench.boot(|_: &Swapped| ()), changed(), stringify!($state));
+        })*};
+    }
+    each! {
+        [bool; 2]: [false; 2];
+        Vec<bool>: vec![false; 2];
+    }
 }
 
 /// The bursts use up the budget of commit marks, and cross snapshots.

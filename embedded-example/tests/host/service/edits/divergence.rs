@@ -1,10 +1,12 @@
 //! Boards whose states differ say so, and keep working.
 
 use embassy_futures::join::join;
-use raftbare_embedded::StateMachine;
 use raftbare_embedded::service::{Config, Service};
+use raftbare_embedded::{Context, StateMachine};
+use serde::{Deserialize, Serialize};
 
 use super::{Bench, Sum};
+use crate::seeds::seeds_or;
 use crate::service::new_service;
 use crate::support::wire::Wire;
 
@@ -133,7 +135,68 @@ fn a_spare_with_an_edit_is_named_at_the_console() {
     let text = String::from_utf8(text).unwrap();
     let last = text.lines().last().unwrap();
     assert!(last.starts_with("* node 3 has another state"), "{text}");
-    assert!(last.trim().ends_with("is wrong"), "{text}");
+    assert!(last.trim().ends_with("replace it"), "{text}");
+}
+
+#[test]
+fn a_timer_that_never_lets_the_writes_pause_hides_no_difference() {
+    #[derive(Default, Serialize, Deserialize)]
+    struct Blinker<const STEP: u64> {
+        period_ms: u64,
+        due_ms: Option<u64>,
+        count: u64,
+    }
+    impl<const STEP: u64> StateMachine for Blinker<STEP> {
+        type Command = u64;
+        type Answer = ();
+
+        fn apply(&mut self, period_ms: u64, context: &Context) {
+            self.period_ms = period_ms;
+            self.wake(context);
+        }
+
+        fn wakes_at(&self) -> Option<u64> {
+            self.due_ms
+        }
+
+        fn wake(&mut self, context: &Context) {
+            self.due_ms = Some(self.due_ms.unwrap_or(context.time_ms) + self.period_ms);
+            self.count += STEP;
+        }
+    }
+    for (period_ms, seed) in [25, 100, 250, 500, 1_000]
+        .into_iter()
+        .flat_map(|ms| seeds_or(0..4).map(move |seed| (ms, seed)))
+    {
+        let mut bench = Bench::new(3, seed);
+        let others = [1, 2].map(|id| bench.flash::<Blinker<1>>(id));
+        let ms = bench.below(500);
+        bench.run(ms as u64);
+        let edited = bench.flash::<Blinker<2>>(3);
+        bench.write(edited, [period_ms]);
+        let is_known = (0..60).any(|_| {
+            bench.run(1_000);
+            differing(edited) == [1, 2] && others.iter().all(|other| differing(other) == [3])
+        });
+        assert!(is_known, "{period_ms} ms, seed {seed}");
+    }
+}
+
+#[test]
+fn the_advice_repairs_boards_that_all_differ() {
+    let mut bench = Bench::new(3, 1);
+    let first = bench.flash::<Sum<2>>(1);
+    bench.flash::<Sum<3>>(2);
+    bench.flash::<Sum<4>>(3);
+    bench.write(first, [5]);
+    bench.run(SPREAD_MS);
+    assert_eq!(differing(first), [2, 3]);
+    bench.cluster.configure = Config::accept_changed_data;
+    let all = bench.fill::<Sum>([1]);
+    bench.run(SPREAD_MS);
+    assert!(all.iter().all(|board| board.status().members.is_healthy()));
+    bench.cluster.configure = |config| config;
+    assert_eq!(bench.rebuild().total::<1>(), Ok(6));
 }
 
 #[test]
