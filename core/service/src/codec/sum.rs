@@ -25,10 +25,11 @@ pub(crate) fn sum_of(value: &(impl Serialize + ?Sized)) -> Option<u32> {
 #[inline(always)]
 fn is_list<T: ?Sized>() -> bool {
     let ([b'&', name @ ..] | name) = type_name::<T>().as_bytes();
-    name.first_chunk() == Some(b"alloc::vec::")
-        || name.first_chunk() == Some(b"alloc::collections::vec_deque::")
-        || name.first_chunk() == Some(b"heapless::vec::")
-        || name.first_chunk() == Some(b"heapless::deque::")
+    // Unlike `==`, patterns call no function, which a build for size would keep.
+    matches!(name.first_chunk(), Some(b"alloc::vec::"))
+        || matches!(name.first_chunk(), Some(b"alloc::collections::vec_deque::"))
+        || matches!(name.first_chunk(), Some(b"heapless::vec::"))
+        || matches!(name.first_chunk(), Some(b"heapless::deque::"))
 }
 
 #[derive(Default)]
