@@ -34,7 +34,7 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         let node = self.engine.replica().node();
         match received {
             Received::Announced(_, Subject::Removed { generation }, _) => {
-                self.on_removed(generation)
+                self.on_removed(generation);
             }
             Received::Message(id, message) => {
                 if self.notify_if_removed(id) {
