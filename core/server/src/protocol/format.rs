@@ -78,6 +78,19 @@ impl Format {
     }
 }
 
+/// Parses a command or a query. An unknown field is an error, because it can be a misspelled condition.
+#[cfg(any(feature = "http", feature = "web"))]
+pub(crate) fn from_json<T: serde::de::DeserializeOwned>(json: &[u8]) -> serde_json::Result<T> {
+    let mut from = serde_json::Deserializer::from_slice(json);
+    let mut unknown = None;
+    let value = serde_ignored::deserialize(&mut from, |path| {
+        // The path has a `?` for each `Option` and newtype on the way, which the caller has not written.
+        unknown.get_or_insert_with(|| format!("unknown field `{path}`").replace("?.", ""));
+    })?;
+    from.end()?;
+    unknown.map_or(Ok(value), |text| Err(serde::de::Error::custom(text)))
+}
+
 /// The [`EncodeState`] of `M`.
 pub(crate) fn encode_state<M: StateMachine>(
     state: AnyState<'_>,
@@ -98,7 +111,7 @@ pub(crate) fn find<M: Queries>(
             format!("the node cannot read the query: upgrade all nodes before clients send new queries. {JSON_TYPES}")
         })?,
         #[cfg(any(feature = "http", feature = "web"))]
-        Format::Json => serde_json::from_slice(query).map_err(|error| {
+        Format::Json => from_json(query).map_err(|error| {
             let error = crate::util::text::abridged(error);
             format!("the node cannot read the query ({error}): correct its JSON, or upgrade all nodes before clients send new queries")
         })?,

@@ -7,6 +7,7 @@ use serde_json::value::RawValue;
 
 use crate::Error;
 use crate::protocol::command::encode_command;
+use crate::protocol::format::from_json;
 use crate::protocol::{Request, Response, When, is_from_log};
 use crate::util::text::abridged;
 
@@ -29,12 +30,12 @@ pub(crate) struct Envelope<A> {
 /// The JSON form of a [`Request`].
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
-enum JsonRequest<C> {
+enum JsonRequest {
     Write {
         session: u64,
         number: u64,
         open_from: u64,
-        command: C,
+        command: Box<RawValue>,
     },
     Read {
         known: u64,
@@ -90,16 +91,17 @@ pub(crate) fn write_response<M: StateMachine>(response: Response) -> (&'static s
 pub(crate) fn read_request<M: StateMachine>(
     text: &str,
 ) -> Result<Envelope<Request>, (u64, String)> {
-    let read = serde_json::from_str::<Envelope<JsonRequest<M::Command>>>(text);
+    let invalid = |error| {
+        format!(
+            "this cluster does not know such a command: {}",
+            abridged(error)
+        )
+    };
+    let read = serde_json::from_str::<Envelope<JsonRequest>>(text);
     let Envelope { id, ask, parts } = read.map_err(|error| {
         // The client must learn which request was invalid.
         let envelope = serde_json::from_str::<EnvelopeId>(text);
-        let id = envelope.map_or(0, |envelope| envelope.id);
-        let error = abridged(error);
-        (
-            id,
-            format!("this cluster does not know such a command: {error}"),
-        )
+        (envelope.map_or(0, |envelope| envelope.id), invalid(error))
     })?;
     let ask = match ask {
         JsonRequest::Read { known } => Request::Read { known },
@@ -121,7 +123,12 @@ pub(crate) fn read_request<M: StateMachine>(
             session,
             seq: number,
             first_unacked: open_from,
-            command: encode_command::<M>(&command).map_err(|it| (id, it.to_string()))?,
+            command: from_json(command.get().as_bytes())
+                .map_err(invalid)
+                .and_then(|command| {
+                    encode_command::<M>(&command).map_err(|error| error.to_string())
+                })
+                .map_err(|reason| (id, reason))?,
         },
     };
     Ok(Envelope { id, ask, parts })

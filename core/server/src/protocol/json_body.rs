@@ -6,6 +6,7 @@ use serde_json::error::Category;
 
 use crate::error::JSON_TYPES;
 use crate::protocol::command::encode_command;
+use crate::protocol::format::from_json;
 use crate::util::text::abridged;
 
 /// Parses a command, and encodes it as in the log.
@@ -16,7 +17,7 @@ pub(crate) type WriteAnswer = fn(&[u8]) -> Result<String, String>;
 
 /// The [`ReadCommand`] of `M`.
 pub(crate) fn read_command<M: StateMachine>(json: &str) -> Result<Vec<u8>, String> {
-    let command = serde_json::from_str(json).map_err(|error| explain(&error))?;
+    let command = from_json(json.as_bytes()).map_err(|error| explain(&error))?;
     encode_command::<M>(&command).map_err(|error| error.to_string())
 }
 

@@ -4,6 +4,7 @@ mod backup;
 mod client;
 mod cluster;
 mod json_api;
+mod json_fields;
 mod members;
 mod metrics;
 mod probes;

@@ -38,7 +38,7 @@ async fn serve(origin: &str) -> (Cluster<Poll>, String) {
 
 type Socket = WebSocketStream<TcpStream>;
 
-async fn connect(address: &str, origin: &str) -> Result<Socket, Error> {
+pub(crate) async fn connect(address: &str, origin: &str) -> Result<Socket, Error> {
     connect_with(address, "", origin).await
 }
 
@@ -50,12 +50,12 @@ async fn connect_with(address: &str, query: &str, origin: &str) -> Result<Socket
     Ok(client_async(request, stream).await?.0)
 }
 
-async fn send(socket: &mut Socket, id: u64, ask: Value) {
+pub(crate) async fn send(socket: &mut Socket, id: u64, ask: Value) {
     let text = json!({ "id": id, "ask": ask }).to_string();
     socket.send(Message::text(text)).await.unwrap();
 }
 
-async fn receive(socket: &mut Socket) -> Value {
+pub(crate) async fn receive(socket: &mut Socket) -> Value {
     let message = socket.next().await.unwrap().unwrap();
     serde_json::from_str(message.to_text().unwrap()).unwrap()
 }
