@@ -118,8 +118,7 @@ impl<M: StateMachine + Send> Service<M> {
     /// Performs a stale read: calls `read` with this node's local state, which may lack recent writes. This works without a
     /// quorum.
     ///
-    /// After a restart, the state can go back to the node's last snapshot. If there is none with data, the read waits until the
-    /// node has replayed its log, which needs a quorum, or times out. It does not return the `Default` state instead.
+    /// After a restart, the read waits until the node has replayed its log, which needs a quorum, or times out.
     #[doc(alias("read_stale", "stale_read", "local_read"))]
     pub async fn peek<T: Send + 'static>(
         &self,

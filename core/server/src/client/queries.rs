@@ -26,7 +26,8 @@ impl<M: Queries> Client<M> {
     }
 
     /// A stale query: one node evaluates it on its local state. The result can be out of date, but this works without a
-    /// quorum. It can also be older than an earlier result, at another node or [after a restart](crate::Service::peek).
+    /// quorum. It can also be older than an earlier result from another node. A restarted node first
+    /// [replays its log](crate::Service::peek).
     #[doc(alias = "query_stale")]
     pub async fn query_old(&self, query: M::Query) -> Result<M::Found, Error> {
         decode_found::<M>(&self.find(encode::<M>(query), When::Old).await?.1)

@@ -1,18 +1,15 @@
 //! [`StaleReads`]: holds stale reads back while the node replays its log, at a start or to rebuild its state.
 //!
-//! A node starts with the `Default` state, and cannot replay its log until a leader tells it what is committed. A read of that
-//! state would mislead: an empty list of permissions, for example, is worse than an error. So stale reads wait for the replay.
-//! They do not wait at a start that has loaded data from a snapshot or a database.
+//! A node starts with its snapshot, and cannot replay its log until a leader tells it what is committed. A read of that
+//! state would mislead: an old list of permissions, for example, is worse than an error. So stale reads wait for the replay.
 
 use std::collections::VecDeque;
-use std::io::ErrorKind;
 
 use raftbare::replica::Replica;
 use raftbare::{LogIndex, LogPosition};
+use raftbare_service::StateMachine;
 use raftbare_service::engine::{Engine, Error, command_in};
-use raftbare_service::{RawMachine as _, StateMachine, encode};
 
-use crate::protocol::encoding::{self, Sink};
 use crate::storage::disk::Payload;
 
 /// The stale reads that have no result yet.
@@ -75,22 +72,10 @@ impl<T> StaleReads<T> {
         // A leader can have truncated the log. A halted node has all that it can get.
         let is_replayed =
             applied >= log.last_position().index.get().min(*end) || engine.stall().is_some();
-        if is_replayed || has_loaded_data(engine) {
+        if is_replayed {
             self.replay_end = None;
         }
         self.replay_end.is_some()
-    }
-}
-
-/// Returns whether the state has data from a snapshot or a database.
-fn has_loaded_data<M: StateMachine>(engine: &Engine<M, Payload>) -> bool {
-    let (replica, applied) = (engine.replica(), engine.applied());
-    let has_snapshot =
-        (1..=applied).contains(&replica.node().log().snapshot_position().index.get());
-    match M::is_external_raw() {
-        true => has_snapshot || applied > replica.delivered_index().get(),
-        // A new cluster takes a snapshot of the `Default` state when it finalizes its first version.
-        false => has_snapshot && !is_default(engine.machine()),
     }
 }
 
@@ -106,15 +91,4 @@ fn end_of_data(replica: &Replica<Payload>) -> u64 {
     indexes
         .rfind(|&it| write_at(LogIndex::new(it)).is_some())
         .unwrap_or(start)
-}
-
-/// Compares the encodings up to their first difference, so that a large state does not block the node's thread.
-fn is_default<M: StateMachine>(machine: &M) -> bool {
-    let default = encode(&M::default()).unwrap_or_default();
-    let mut rest = &default[..];
-    let compare = |part: &[u8]| {
-        rest = rest.strip_prefix(part).ok_or(ErrorKind::Other)?;
-        Ok(())
-    };
-    encoding::write(machine, &mut Sink(compare)).is_ok() && rest.is_empty()
 }

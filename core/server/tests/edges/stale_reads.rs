@@ -74,7 +74,7 @@ async fn a_snapshot_of_the_default_state_is_not_served_either() {
 }
 
 #[tokio::test]
-async fn a_snapshot_with_data_is_served_without_a_quorum() {
+async fn a_stale_read_does_not_go_back_to_a_snapshot_with_data() {
     let mut cluster = Cluster::<Counter<0>>::running(2).await;
     for _ in 0..22 {
         cluster[1].write("x".repeat(1_000_000)).await.unwrap();
@@ -82,6 +82,11 @@ async fn a_snapshot_with_data_is_served_without_a_quorum() {
     await_snapshot(&cluster).await;
     cluster[1].write(String::new()).await.unwrap();
     cluster.kill_all().await;
-    cluster.start(1).await;
-    assert!(cluster[1].peek(|it| it.0).await.unwrap() > 16);
+    let impatient = cluster.builder(1).timeout(Duration::from_millis(500));
+    cluster.start_with(1, impatient).await;
+    let count = |counter: &Counter<0>| counter.0;
+    assert_eq!(cluster[1].peek(count).await, Err(Error::TimedOut));
+    cluster.stop(1).await;
+    cluster.start_all().await;
+    assert_eq!(cluster[1].peek(count).await, Ok(23));
 }
