@@ -76,6 +76,13 @@ impl MachineType {
     }
 }
 
+/// Returns the name of an encoded command's variant, unless the command is not an enum or this binary cannot decode it.
+pub(crate) fn variant_of_command<M: StateMachine>(bytes: &[u8]) -> Option<String> {
+    let encoded = postcard::to_allocvec(&read_command::<M>(bytes).ok()?).ok()?;
+    let (index, _) = postcard::take_from_bytes::<usize>(&encoded).ok()?;
+    variants_of::<M::Command>().get(index)?.first().cloned()
+}
+
 /// Describes an encoded command, or its bytes if this binary cannot decode them.
 pub(crate) fn describe_command<M: StateMachine>(bytes: &[u8]) -> String {
     read_command::<M>(bytes).map_or_else(|_| describe(&bytes), |it| describe(&it))

@@ -2,9 +2,9 @@
 
 use raftbare_service::StateMachine;
 use raftbare_service::engine::{Engine, Stall};
-use tracing::error;
+use tracing::{debug, error};
 
-use crate::machine_type::describe_command;
+use crate::machine_type::{describe_command, variant_of_command};
 use crate::storage::log::Payload;
 
 #[derive(Default)]
@@ -23,8 +23,10 @@ impl PoisonLog {
         if let Some(Stall { index, .. }) = self.last_stall
             && let Some((session, bytes)) = engine.stalled_command()
         {
-            let command = describe_command::<M>(bytes);
-            error!(index, session, %command, "cannot apply a command");
+            let variant = variant_of_command::<M>(bytes);
+            error!(index, session, variant, "cannot apply a command");
+            // The content can be a secret, such as a password.
+            debug!(index, command = %describe_command::<M>(bytes), "the content of that command");
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::Duration;
 
-use raftbare_kit::log::logged;
+use raftbare_kit::log::{self, logged};
 use raftbare_kit::wait::{TIMEOUT, until, until_some};
 use raftbare_server::{Context, Problem, Service, StateMachine};
 use serde::{Deserialize, Serialize};
@@ -28,7 +28,6 @@ async fn a_command_that_panics_everywhere_is_named_and_skipped() {
         assert_invalid(client.write((71, "panic at 1 2 3".into())).await, "skipped");
         client.write(push(number)).await.unwrap();
     }
-    logged(r#"command=(71, "panic at 1 2 3")"#).await;
     cluster.kill(2).await;
     cluster.resume(2).await;
     assert_eq!(agree(&cluster).await, [0, 1, 2]);
@@ -39,6 +38,33 @@ async fn a_command_that_panics_everywhere_is_named_and_skipped() {
     })
     .await;
     assert_eq!([skipped(1), skipped(3)], [skipped(2), skipped(2)]);
+}
+
+#[derive(Default, Serialize, Deserialize)]
+struct Accounts;
+
+#[derive(Serialize, Deserialize)]
+enum AccountCommand {
+    Lock,
+    SetPassword(String),
+}
+
+impl StateMachine for Accounts {
+    type Command = AccountCommand;
+    type Answer = ();
+
+    fn apply(&mut self, _: AccountCommand, _: &Context) {
+        panic!("a planted panic");
+    }
+}
+
+#[tokio::test]
+async fn the_log_has_the_variant_of_a_poison_command_but_not_its_content() {
+    let cluster = raftbare_kit::Cluster::<Accounts>::running(1).await;
+    let command = AccountCommand::SetPassword("correct horse".into());
+    assert!(cluster[1].write(command).await.is_err());
+    logged(r#"variant="SetPassword""#).await;
+    assert_eq!(log::count("correct horse"), 0);
 }
 
 #[tokio::test]

@@ -281,6 +281,14 @@ fn the_text_of_a_client_stays_text_in_the_log() {
 }
 
 #[test]
+fn the_debug_log_has_the_content_of_a_poison_command() {
+    let hosts = Processes::new(1);
+    let mut node = Process::start(&mut binary(&hosts, 1, "serve --log-level debug"));
+    assert_eq!(ask(&mut node, "poison"), "false");
+    node.wait_for_log(&format!("command={POISON}"));
+}
+
+#[test]
 fn an_empty_log_level_is_the_default_but_an_empty_switch_is_an_error() {
     let hosts = Processes::new(1);
     let with_empty = |name| Process::start(binary(&hosts, 1, "serve").env(name, ""));
