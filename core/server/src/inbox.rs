@@ -139,12 +139,12 @@ pub(crate) enum Exported {
 }
 
 impl Exported {
-    /// Writes a backup file, atomically and durably.
+    /// Writes a backup file, atomically and durably. A database is copied page by page, with the remains of deleted rows.
     pub(crate) fn back_up(self, file: &Path, service: &str) -> io::Result<()> {
         match self {
             Self::Snapshot(end, state) => backup::write(file, end, &state, service),
             #[cfg(feature = "sqlite")]
-            Self::Database(transfer) => transfer.copy.back_up(file),
+            Self::Database(transfer) => transfer.copy.back_up(file, None),
         }
     }
 }

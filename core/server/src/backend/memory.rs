@@ -79,7 +79,7 @@ impl<M: StateMachine + Send> MemoryBackend<M> {
             has_database: false,
             has_slow_reads: false,
         },
-        #[cfg(all(feature = "ctl", feature = "sqlite"))]
+        #[cfg(feature = "sqlite")]
         schema: None,
     };
 

@@ -1,5 +1,6 @@
 //! Services whose state is a SQLite file.
 
+mod backups;
 mod checkpoints;
 mod cluster;
 mod commands;

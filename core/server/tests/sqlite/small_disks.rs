@@ -192,7 +192,14 @@ async fn a_backup_does_not_fill_the_disk() {
     assert!(error.to_string().ends_with(missing), "{error}");
     let mut call = ctl::start(&cluster, 1, &["backup", file.to_str().unwrap()]);
     assert!(!ctl::succeeds(&mut call).await && call.log().contains(missing));
+    // The vacuumed copy needs room, too.
     disk.leave_free(15_000_000 + 10_000_000);
+    let error = node.backup(&file).await.unwrap_err();
+    assert!(
+        error.to_string().ends_with("free at least 20 MB more"),
+        "{error}"
+    );
+    disk.leave_free(15_000_000 + 30_000_000);
     node.backup(&file).await.unwrap();
 
     // This file system has no limit, and reports no size.

@@ -12,6 +12,8 @@ use super::NodeHandle;
 use crate::cluster::reachability::{check_removal, check_transfer};
 use crate::cluster::{bootstrap, problems};
 use crate::inbox::{Call, Exported, Purpose, VisitContext, export};
+#[cfg(feature = "sqlite")]
+use crate::storage::database::schema::Schema;
 use crate::storage::log::LogStore;
 use crate::storage::open::STORE;
 use crate::util::tasks::{job, task};
@@ -62,8 +64,17 @@ impl NodeHandle {
                 file.display()
             )));
         }
-        let service = self.machine.service_name;
-        let write = move || exported.back_up(&file, service);
+        let machine = self.machine;
+        let write = move || match exported {
+            #[cfg(feature = "sqlite")]
+            Exported::Database(transfer) => {
+                let schema = machine.schema.unwrap_or(Schema::UNKNOWN);
+                transfer
+                    .copy
+                    .back_up(&file, Some(&|connection| schema.prepared(connection)))
+            }
+            snapshot @ Exported::Snapshot(..) => snapshot.back_up(&file, machine.service_name),
+        };
         spawn_blocking(job(write)).await?
     }
 

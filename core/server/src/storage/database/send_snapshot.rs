@@ -15,12 +15,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 
-use tracing::info;
+use tracing::{info, warn};
 
 use super::error::{DatabaseError, Result};
 use super::files::{self, Files};
 use super::receive_snapshot::StagedCopy;
 use super::suspension::Suspension;
+use super::vacuum::{self, Prepare};
 use super::wal::{DATABASE, HEADER, WAL, Wal};
 use crate::StopKind;
 use crate::storage::atomic_file::temporary;
@@ -59,7 +60,9 @@ impl SnapshotSender {
     }
 
     /// Writes the copy as a single file, which replaces an existing file only once the copy is complete and verified.
-    pub(crate) fn back_up(self, path: &Path) -> io::Result<()> {
+    ///
+    /// With `purge`, the file has no deleted rows.
+    pub(crate) fn back_up(self, path: &Path, purge: Option<Prepare<'_>>) -> io::Result<()> {
         if Files::of(self.wal.path.parent().unwrap_or(Path::new(""))).contains(path) {
             return Err(io::Error::new(
                 io::ErrorKind::InvalidInput,
@@ -74,7 +77,13 @@ impl SnapshotSender {
         let staged = StagedCopy::create(&new)?;
         let written = self
             .write(staged)
-            .and_then(|()| files::verify(&new, || false));
+            .and_then(|()| files::verify(&new, || false))
+            .and_then(|()| purge.map_or(Ok(true), |prepare| vacuum::purge(&new, prepare)));
+        let written = written.map(|is_purged| {
+            if !is_purged {
+                warn!("the backup can contain deleted rows, because `prepare` does not register all that its schema needs");
+            }
+        });
         let written = written.map_err(|error| match error {
             DatabaseError::Damaged(what) => io::Error::new(io::ErrorKind::InvalidData, format!(
                 "the copy of this node's database is damaged ({what}), so {} is unchanged: take the backup at another \

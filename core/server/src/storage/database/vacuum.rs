@@ -1,6 +1,6 @@
 //! Rewrites a database without its free pages, in a format that can shrink.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::path::Path;
 
 use rusqlite::Connection;
@@ -8,7 +8,9 @@ use rusqlite::Connection;
 use super::error::{DatabaseError, Result};
 use super::{catalog, files};
 use crate::StopKind;
+use crate::storage::atomic_file::temporary;
 use crate::storage::data_dir;
+use crate::util::free_space;
 
 /// Writes a durable copy with `auto_vacuum = INCREMENTAL`, in which all rows keep their rowids.
 ///
@@ -37,6 +39,28 @@ pub(crate) fn copy(from: &Connection, to: &Path) -> Result<()> {
         return Err(DatabaseError::new(StopKind::Other, text));
     }
     Ok(())
+}
+
+/// Registers the application's functions, collations and tokenizers.
+pub(crate) type Prepare<'a> = &'a dyn Fn(Connection) -> rusqlite::Result<Connection>;
+
+/// Rewrites a new backup, because its free pages and the gaps in its other pages still have deleted rows.
+///
+/// Returns `false`, and leaves the backup as it is, if its schema needs something that `prepare` does not register.
+pub(crate) fn purge(backup: &Path, prepare: Prepare<'_>) -> Result<bool> {
+    let from = prepare(files::connect(backup)?)?;
+    let used = "SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size";
+    free_space::check_disk(backup, from.query_one(used, [], |row| row.get(0))?)?;
+    // SQLite would take a path that begins with `file:` for a URI.
+    let new = Path::new(".").join(temporary(backup.parent().unwrap_or(Path::new(""))));
+    let copied = copy(&from, &new);
+    drop(from);
+    let replaced = copied.and_then(|()| Ok(fs::rename(&new, backup)?));
+    let _ = files::remove(&new);
+    match replaced {
+        Err(error) if files::needs_application(&error.to_string()) => Ok(false),
+        result => result.map(|()| true),
+    }
 }
 
 /// `VACUUM` sorts `sqlite_schema` by type, but commands can read that table.
