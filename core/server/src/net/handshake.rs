@@ -71,6 +71,16 @@ pub(crate) enum Hello {
     Admin(Option<PeerInfo>),
 }
 
+impl Hello {
+    /// Returns whether the sender claims the rights of a member at a server. `Witness` only asks for the server's identity.
+    pub(crate) fn is_of_node(&self) -> bool {
+        matches!(
+            self,
+            Self::Node { .. } | Self::Join(_) | Self::Admin(Some(_))
+        )
+    }
+}
+
 /// The response to [`Hello`].
 pub(crate) type Welcome = Result<PeerInfo, Refusal>;
 
@@ -145,6 +155,17 @@ pub(crate) async fn read_hello(
     };
     let hello = timeout(CONNECT_TIMEOUT, hello).await??;
     Ok((stream, hello))
+}
+
+/// Returns whether an incoming connection has a certificate that is limited to clients.
+pub(crate) async fn is_client_only(
+    stream: &BufReader<Stream>,
+    tls: Option<&Tls>,
+) -> io::Result<bool> {
+    match tls {
+        Some(tls) => tls.is_client_only(stream.get_ref()).await,
+        None => Ok(false),
+    }
 }
 
 /// Tells an HTTP client that it has the wrong port. Read as the length of a frame, each method exceeds [`MAX_HANDSHAKE`].

@@ -37,6 +37,10 @@ impl Tls {
         match *self {}
     }
 
+    pub(crate) async fn is_client_only(&self, _: &Stream) -> io::Result<bool> {
+        match *self {}
+    }
+
     pub(crate) fn explain(&self, _: io::Error) -> io::Error {
         match *self {}
     }

@@ -3,6 +3,7 @@
 mod explain;
 mod inspect;
 mod pem;
+mod role;
 
 use std::io::{self, ErrorKind};
 use std::path::PathBuf;
@@ -39,7 +40,8 @@ pub struct Tls {
     /// The certificate of this node or client, followed by any intermediate certificates.
     ///
     /// A node's certificate must contain the host of the node's address: a name or an IP address. If it
-    /// lists extended key usages, it needs both `serverAuth` and `clientAuth`.
+    /// lists extended key usages, it needs both `serverAuth` and `clientAuth`. Limit a client's certificate to
+    /// `clientAuth`, so that it cannot act as a node.
     pub certificate: PathBuf,
     /// The private key of this certificate, without a passphrase.
     pub key: PathBuf,

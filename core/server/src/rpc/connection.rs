@@ -26,7 +26,7 @@ use crate::net::handshake::refusal_log::RefusalLog;
 use crate::net::handshake::survey::Survey;
 use crate::net::handshake::verify_peer::Identity;
 use crate::net::handshake::{
-    Details, Hello, PeerInfo, Refusal, Welcome, decode, encode, read_hello,
+    Details, Hello, PeerInfo, Refusal, Welcome, decode, encode, is_client_only, read_hello,
 };
 use crate::net::links::MAX_HANDSHAKE;
 use crate::net::peers::Peers;
@@ -171,6 +171,11 @@ impl Connections {
             self.refusals.log_handshake(from, &Refusal::TooOld);
             return write_value(&mut stream, &Welcome::Err(Refusal::TooOld), MAX_HANDSHAKE).await;
         };
+        if hello.is_of_node() && is_client_only(&stream, self.tls.as_ref()).await? {
+            let refusal = Refusal::ClientCertificate;
+            self.refusals.log(from, &refusal);
+            return write_value(&mut stream, &Welcome::Err(refusal), MAX_HANDSHAKE).await;
+        }
         self.report_claim(&hello, &details);
         // Peers need no connection permit, so clients cannot lock them out.
         let permit = match hello {

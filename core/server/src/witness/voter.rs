@@ -18,7 +18,7 @@ use crate::cluster::witness_links::WitnessStream;
 use crate::net::accept::{ClientLimit, ConnectionPermit};
 use crate::net::frames::write_value;
 use crate::net::handshake::refusal_log::RefusalLog;
-use crate::net::handshake::{Details, Hello, Refusal, Welcome, decode, read_hello};
+use crate::net::handshake::{Details, Hello, Refusal, Welcome, decode, is_client_only, read_hello};
 use crate::net::links::MAX_HANDSHAKE;
 use crate::net::tls::Tls;
 use crate::telemetry::watch_feed::Recorders;
@@ -122,6 +122,11 @@ impl Voter {
                 self.refusals.log(from, error);
             }
         })?;
+        if matches!(hello, Hello::Witness) && is_client_only(&stream, self.tls.as_ref()).await? {
+            let refusal = Refusal::ClientCertificate;
+            self.refusals.log(from, &refusal);
+            return write_value(&mut stream, &Welcome::Err(refusal), MAX_HANDSHAKE).await;
+        }
         let permit = self.links.take();
         drop(handshake_permit);
         write_value(&mut stream, &Welcome::Err(Refusal::Witness), MAX_HANDSHAKE).await?;

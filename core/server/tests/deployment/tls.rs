@@ -6,6 +6,7 @@ mod causes;
 mod doctor;
 mod own_files;
 mod regions;
+mod roles;
 mod scripts;
 
 use std::fs;

@@ -23,7 +23,9 @@ use crate::net::frames::write_value;
 use crate::net::handshake::refusal_log::RefusalLog;
 use crate::net::handshake::survey::{EmptyState, Survey};
 use crate::net::handshake::verify_peer::check_service;
-use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, decode_hello, dial, read_hello};
+use crate::net::handshake::{
+    Details, Hello, PeerInfo, Refusal, decode_hello, dial, is_client_only, read_hello,
+};
 use crate::net::links::MAX_HANDSHAKE;
 use crate::net::surveyor::Surveyor;
 use crate::storage::log::{LogStore, new_identity};
@@ -193,11 +195,14 @@ impl EmptyNode {
         let hello = read_hello(stream, self.surveyor.tls.as_ref()).await;
         let (mut stream, hello) = hello.inspect_err(log)?;
         let (hello, details) = decode_hello(&hello).inspect_err(log)?;
+        let is_impostor =
+            hello.is_of_node() && is_client_only(&stream, self.surveyor.tls.as_ref()).await?;
         let welcome = match (
             check_service(self.surveyor.service, &details.service),
             hello,
         ) {
             (Err(refusal), _) => Err(refusal),
+            (Ok(()), _) if is_impostor => Err(Refusal::ClientCertificate),
             (Ok(()), Hello::Witness) => Ok(&self.info),
             (Ok(()), Hello::Node { peer, .. }) => {
                 // An unlisted node is not joined: it may have this address only because IP addresses are reused.

@@ -130,6 +130,9 @@ async fn connect(
     };
     match dial(address, &Hello::Witness, &details, tls).await? {
         (stream, Err(Refusal::Witness), _) => Ok(WitnessStream::new(BufReader::new(stream))),
+        (_, Err(refusal @ Refusal::ClientCertificate), _) => {
+            Err(io::Error::other(refusal.to_string()))
+        }
         _ => Err(io::Error::other(
             "a server answers at this address, not a witness: correct the address",
         )),

@@ -33,6 +33,8 @@ pub(crate) enum Refusal {
     TooOld,
     /// The node would misread the commands of this client. Only a client that has sent its types gets this reason.
     OtherCommands(String),
+    /// The other end acts as a node, but its certificate is limited to clients.
+    ClientCertificate,
 }
 
 impl Refusal {
@@ -96,8 +98,11 @@ impl fmt::Display for Refusal {
                 "the node at this address has an empty data directory, and waits to join: its log says what it waits for",
             ),
             Self::TooOld => {
- f.write_str("the other end runs raftbare before 0.1.5: stop it, and upgrade it")
- }
+                f.write_str("the other end runs raftbare before 0.1.5: stop it, and upgrade it")
+            }
+            Self::ClientCertificate => f.write_str(
+                "a certificate that is limited to clientAuth cannot act as a node: use a node's certificate, which also allows serverAuth",
+            ),
             Self::OtherCommands(reason) => f.write_str(reason),
             Self::Full(id) => write!(
                 f,

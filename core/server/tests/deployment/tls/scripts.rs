@@ -6,6 +6,7 @@ use raftbare_kit::ports;
 use raftbare_server::Tls;
 
 use super::authority::Authority;
+use super::roles::client_files;
 use super::{certify, prepared};
 
 #[tokio::test]
@@ -32,7 +33,7 @@ async fn curl_needs_a_certificate_of_the_authority() {
         }
         String::from_utf8(curl.output().unwrap().stdout).unwrap()
     };
-    let client_of = |it: &Authority| Some(it.certify("client", "localhost", 2999));
+    let client_of = |it: &Authority| Some(client_files(it));
     let other = Authority::new(&cluster.path("other"), "another authority");
     assert_eq!(write("http", None), "");
     assert_eq!(write("https", None), "");
