@@ -10,6 +10,8 @@ data:
   # In an IPv6 cluster, use [::] for both addresses, and put the values in quotes.
   RAFTBARE_LISTEN: 0.0.0.0:7100
   RAFTBARE_HTTP: 0.0.0.0:7180
+  # The nodes have no TLS. The NetworkPolicy below protects them.
+  RAFTBARE_TRUSTED_NETWORK: "true"
   RAFTBARE_ALLOW_BOOTSTRAP: "false"
 ---
 apiVersion: v1
@@ -25,6 +27,28 @@ spec:
   ports:
     - { name: raft, port: 7100 }
     - { name: http, port: 7180 }
+---
+# Only the nodes, and pods of this namespace with the label `jobs-client: "true"`, reach the state.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: jobs
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: jobs
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{ port: raft }]
+      from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: jobs
+        - podSelector:
+            matchLabels:
+              jobs-client: "true"
+    # Probes and metrics show no state.
+    - ports: [{ port: http }]
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

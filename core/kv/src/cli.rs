@@ -185,6 +185,7 @@ async fn run_server(args: ServeArgs) -> Result<(), Failure> {
         peers: args.peers.by_id()?,
         dir: args.dir,
         listen: args.listen,
+        is_network_trusted: args.trusted_network,
         initial_voters: args
             .create_cluster
             .into_iter()
@@ -208,6 +209,7 @@ async fn run_witness(args: WitnessArgs) -> Result<(), Failure> {
         dir: args.dir,
         join: args.id.zip(args.join.map(lists::with_brackets)),
         listen: args.listen,
+        is_network_trusted: args.trusted_network,
         stops_with_stdin: args.stop_with_stdin,
     };
     witness::serve(options).await

@@ -49,6 +49,8 @@ pub struct Options {
     pub peers: BTreeMap<u64, String>,
     /// The listen address, if it is not the one that follows from `peers`.
     pub listen: Option<String>,
+    /// Whether the node may listen at another address than loopback.
+    pub is_network_trusted: bool,
     /// The data directory.
     pub dir: PathBuf,
     /// The voters with which to bootstrap a cluster if the store is empty. If there are none, the node waits to be added.
@@ -85,7 +87,12 @@ pub async fn serve(options: Options) -> Result<(), Failure> {
     }
     check_witness(&options)?;
     raise_file_limit();
-    let listeners = listen::listen(address, options.listen.as_deref()).await?;
+    let listeners = listen::listen(
+        address,
+        options.listen.as_deref(),
+        options.is_network_trusted,
+    )
+    .await?;
     let store = open_store(id, &options.dir, options.syncs)?;
     let mut signals = StopSignals::of_node()?;
     for address in listeners.iter().flat_map(TcpListener::local_addr) {

@@ -147,6 +147,7 @@ impl<M: StateMachine + Send> Builder<M> {
     /// let fourth = Service::<Counter>::builder(4, "counter-data")
     ///     .address("delta:7100")
     ///     .join("alpha:7100")
+    ///     .trusted_network(true)
     ///     .start()
     ///     .await?;
     /// # Ok(())
@@ -167,9 +168,23 @@ impl<M: StateMachine + Send> Builder<M> {
     /// | an IP address of its machine | this address |
     /// | `localhost` | loopback: other machines cannot reach it |
     /// | any other name or IP address | its port on all interfaces |
+    ///
+    /// Any address other than loopback needs TLS, or [`trusted_network`](Self::trusted_network).
     #[doc(alias = "bind")]
     pub fn listen(mut self, address: impl Into<String>) -> Self {
         self.settings.listen = Some(address.into());
+        self
+    }
+
+    /// Declares that only trusted machines can reach this node's ports, as behind a firewall. Default: `false`.
+    ///
+    /// A port without TLS has no authentication: whoever reaches it can read and change the state. So unless you set this,
+    /// [`start`](Self::start) fails with exit code 2 if such a port would listen at another address than loopback. That covers
+    /// the port for peers and clients, the JSON API, and the port for browsers, which never has TLS. It does not cover the port
+    /// for probes and metrics. This setting itself protects nothing.
+    #[doc(alias("insecure", "protected_mode"))]
+    pub fn trusted_network(mut self, is_trusted: bool) -> Self {
+        self.settings.is_network_trusted = is_trusted;
         self
     }
 
@@ -283,7 +298,8 @@ impl<M: StateMachine + Send> Builder<M> {
     /// numbers.
     ///
     /// `origins` are the websites whose pages may connect, such as `https://example.org`. Connections are neither encrypted
-    /// nor authenticated: put a proxy in front that does both. This method needs the feature `web`.
+    /// nor authenticated: put a proxy in front that does both. Any address other than loopback needs
+    /// [`trusted_network`](Self::trusted_network), even with TLS. This method needs the feature `web`.
     #[doc(alias = "websocket")]
     #[cfg(feature = "web")]
     pub fn web<A: Into<String>>(
@@ -312,7 +328,8 @@ impl<M: StateMachine + Send> Builder<M> {
     /// Serves writes, reads and queries as JSON over HTTP at this address, as `HOST:PORT`. Default: off.
     ///
     /// The routes are `POST /write`, `/read`, `/query` and `/token`. Whoever reaches the port can read and write the whole
-    /// state, except for web pages. A node with TLS demands a client certificate here, too. This method needs the feature `http`.
+    /// state, except for web pages. A node with TLS demands a client certificate here, too. Without TLS, any address other than
+    /// loopback needs [`trusted_network`](Self::trusted_network). This method needs the feature `http`.
     #[doc(alias("curl", "rest"))]
     #[cfg(feature = "http")]
     pub fn json_api(mut self, listen: impl Into<String>) -> Self {

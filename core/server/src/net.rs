@@ -15,7 +15,7 @@ mod outbox;
 pub(crate) mod peer_list;
 pub(crate) mod peers;
 pub(crate) mod progress;
-mod resolve;
+pub(crate) mod resolve;
 pub(crate) mod stream;
 pub(crate) mod surveyor;
 #[cfg(not(feature = "tls"))]

@@ -18,7 +18,7 @@ use crate::cluster::certificates::log_own;
 use crate::error::release::ReleaseWait;
 use crate::net::accept::accept;
 use crate::net::address::Address;
-use crate::net::listen::{Settings, listen};
+use crate::net::listen::{Settings, listen, unless_protected};
 use crate::net::tls::Tls;
 use crate::storage::data_dir;
 use crate::util::tasks::task;
@@ -41,7 +41,8 @@ use voter::Voter;
 ///
 /// ```no_run
 /// # async fn run() -> Result<(), raftbare_server::Stop> {
-/// let witness = raftbare_server::Witness::builder("gamma:7100", "witness-data").start().await?;
+/// let builder = raftbare_server::Witness::builder("gamma:7100", "witness-data");
+/// let witness = builder.trusted_network(true).start().await?;
 /// Err(witness.stopped().await)
 /// # }
 /// ```
@@ -62,6 +63,7 @@ pub struct WitnessBuilder {
     join: Option<(u64, String)>,
     timeout: Duration,
     tls: Option<Tls>,
+    is_network_trusted: bool,
 }
 
 impl Witness {
@@ -77,6 +79,7 @@ impl Witness {
             join: None,
             timeout: Duration::from_secs(10),
             tls: None,
+            is_network_trusted: false,
         }
     }
 
@@ -112,6 +115,12 @@ impl WitnessBuilder {
     #[doc(alias = "bind")]
     pub fn listen(mut self, address: impl Into<String>) -> Self {
         self.listen = Some(address.into());
+        self
+    }
+
+    /// See [`Builder::trusted_network`](crate::Builder::trusted_network).
+    pub fn trusted_network(mut self, is_trusted: bool) -> Self {
+        self.is_network_trusted = is_trusted;
         self
     }
 
@@ -179,7 +188,7 @@ impl WitnessBuilder {
         let settings = Settings {
             id: "the address of this witness",
             listen: "`listen`",
-            has_tls: self.tls.is_some(),
+            loopback_only: unless_protected(self.tls.is_some(), self.is_network_trusted),
         };
         let mut tasks = JoinSet::new();
         for listener in listen(&self.address, self.listen.as_deref(), settings).await? {

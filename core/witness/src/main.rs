@@ -12,7 +12,7 @@ use raftbare_server::{Stop, Witness};
 
 const AFTER_HELP: &str = "\
 Name this witness in the settings of both servers, or let it join:
-  raftbare-witness --address gamma:7100 --data-dir witness-data --id 3 --join alpha:7100
+  raftbare-witness --address gamma:7100 --data-dir witness-data --trusted-network --id 3 --join alpha:7100
 
 You can stop it at any time. Never start it with an older copy of its data directory.
 
@@ -40,6 +40,9 @@ struct Cli {
     /// The address to listen on. By default, it follows from --address
     #[arg(long, value_name = "HOST:PORT")]
     listen: Option<String>,
+    /// Only trusted machines can reach this witness, so it may listen beyond loopback without TLS
+    #[arg(long)]
+    trusted_network: bool,
     /// The level of the log on standard error
     #[arg(long, default_value = "info", value_parser = log::parse_level, value_name = log::LEVELS)]
     log_level: LevelFilter,
@@ -69,12 +72,16 @@ async fn main() -> ExitCode {
         Ok(witness) => witness.stopped().await,
         Err(stop) => stop,
     };
-    let _ = writeln!(stderr(), "error: {}", one_line(&stop));
+    let message = one_line(&stop)
+        .replace("`trusted_network`", "--trusted-network")
+        .replace("`tls`", "--tls-ca, --tls-certificate and --tls-key");
+    let _ = writeln!(stderr(), "error: {message}");
     ExitCode::from(stop.exit_code())
 }
 
 async fn start(cli: Cli) -> Result<Witness, Stop> {
-    let mut witness = Witness::builder(cli.address, cli.data_dir);
+    let mut witness =
+        Witness::builder(cli.address, cli.data_dir).trusted_network(cli.trusted_network);
     if let Some((id, member)) = cli.id.zip(cli.join) {
         witness = witness.join(id, member);
     }

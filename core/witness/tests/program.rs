@@ -78,6 +78,15 @@ fn assert_ignores_sighup(witness: &mut Process) {
 
 /// Not a test of its own: while another thread starts a process, that process holds the locks of the stores for a moment.
 fn wrong_options_get_help() {
+    let data = raftbare_kit::Processes::new(1);
+    let everywhere = data.addresses[&1].replace("127.0.0.1", "0.0.0.0");
+    let exposed = [
+        "--address",
+        &everywhere,
+        "--dir",
+        data.dir().to_str().unwrap(),
+    ];
+    assert_ends(&exposed, 2, "or set --trusted-network");
     assert_ends(&["--help"], 0, "Exit codes");
     assert_ends(
         &[

@@ -38,6 +38,8 @@ fn systemd() -> Result<()> {
     );
     // Without this setting, a host name that maps to 127.0.0.1 hides the node.
     setting(&unit, "Environment=RAFTBARE_LISTEN=")?;
+    // The unit declares its network trusted.
+    setting(&unit, "IPAddressDeny=any")?;
     // The unit's executable must exist.
     fs::write(&copy, unit.replace(binary, "/bin/true"))?;
     let mut verify = program("systemd-analyze");

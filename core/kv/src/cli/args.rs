@@ -188,6 +188,9 @@ pub(crate) struct ServeArgs {
     /// Listen on this address instead of this node's address in `--peers`
     #[arg(long, value_parser = lists::address, value_name = "HOST:PORT")]
     pub(super) listen: Option<String>,
+    /// Only trusted machines can reach this process, so it may listen beyond loopback. It has no TLS and no authentication
+    #[arg(long)]
+    pub(super) trusted_network: bool,
     /// Take a snapshot and compact the log after at most this many commands. A snapshot is also due after 16 to 320 MiB of
     /// commands, depending on the size of the state, and a higher value does not postpone that
     #[arg(long, default_value_t = 1_000_000, value_name = "COMMANDS")]
@@ -227,6 +230,9 @@ pub(crate) struct WitnessArgs {
     /// Listen on this address instead of `--address`
     #[arg(long, value_parser = lists::address, value_name = "HOST:PORT")]
     pub(super) listen: Option<String>,
+    /// Only trusted machines can reach this process, so it may listen beyond loopback. It has no TLS and no authentication
+    #[arg(long)]
+    pub(super) trusted_network: bool,
     /// Exit when standard input closes, so that the witness stops with its parent process
     #[arg(long)]
     pub(super) stop_with_stdin: bool,

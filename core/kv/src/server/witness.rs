@@ -18,6 +18,8 @@ pub struct Options {
     pub join: Option<(u64, String)>,
     /// The address to bind, if it does not follow from `address`.
     pub listen: Option<String>,
+    /// Whether the witness may listen at another address than loopback.
+    pub is_network_trusted: bool,
     /// Whether to stop when standard input closes.
     pub stops_with_stdin: bool,
 }
@@ -25,7 +27,8 @@ pub struct Options {
 /// Runs a witness until a signal stops it or its store fails.
 pub async fn serve(options: Options) -> Result<(), Failure> {
     let mut signals = StopSignals::of_node()?;
-    let mut builder = Witness::builder(options.address, options.dir);
+    let mut builder =
+        Witness::builder(options.address, options.dir).trusted_network(options.is_network_trusted);
     if let Some((id, server)) = options.join {
         builder = builder.join(id, server);
     }

@@ -2,8 +2,13 @@
 
 use std::fmt;
 
+use raftbare_server::internal::listen::unless_protected;
 use raftbare_server::internal::text::one_line;
 use raftbare_server::{Problem, Stop};
+
+/// The ways to start a node whose address is not loopback.
+pub(crate) const LOOPBACK_ONLY: &str = "raftbare-kv has no TLS, so use a loopback address, or pass --trusted-network if only trusted \
+                                        machines can reach the port";
 
 /// Why a subcommand failed: a message for the operator, and an exit code for scripts.
 #[doc(alias = "Error")]
@@ -50,7 +55,9 @@ impl From<Stop> for Failure {
             "move that directory aside, and start the node with its peer list, or else with `join` and a node ID that was never used",
             "run `serve` with an --id that was never used, and `add-node`",
         );
-        Self::new(code, message)
+        // A witness would advise TLS.
+        let advice = unless_protected(false, false).unwrap_or_default();
+        Self::new(code, message.replace(advice, LOOPBACK_ONLY))
     }
 }
 

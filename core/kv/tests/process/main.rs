@@ -32,7 +32,7 @@ use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
 use raftbare::NodeId;
-use raftbare_kit::ports;
+use raftbare_kit::{Process, ports};
 use raftbare_kv::v1::store;
 
 const KV: &str = env!("CARGO_BIN_EXE_raftbare-kv");
@@ -76,6 +76,23 @@ fn a_taken_port_is_named() {
     assert_eq!(code, Some(1), "{error}");
     assert!(error.contains(&address.to_string()), "{error}");
     assert!(error.contains("another program uses this port"), "{error}");
+}
+
+#[test]
+fn no_port_opens_beyond_loopback_unasked() {
+    let dir = tempfile::tempdir().unwrap();
+    let address = format!("0.0.0.0:{}", ports::port());
+    let flags = ["--stop-with-stdin", "--dir", dir.path().to_str().unwrap()];
+    for line in [
+        format!("serve --id 1 --peers 1={address}"),
+        format!("witness --address {address}"),
+    ] {
+        // Its standard input stays open, because a witness would otherwise stop before it listens.
+        let mut process = Process::start(Command::new(KV).args(line.split(' ')).args(flags));
+        assert_eq!(process.wait().code(), Some(2), "{line}");
+        let error = errors(&process.log());
+        assert!(error.contains("pass --trusted-network"), "{error}");
+    }
 }
 
 #[test]

@@ -63,6 +63,7 @@ impl<M: StateMachine + Send> Service<M> {
     /// # async fn run() -> Result<(), Stop> {
     /// let peers = ["alpha:7100", "beta:7100", "gamma:7100"];
     /// let counter = Service::<Counter>::with_peers("counter-data", peers)
+    ///     .trusted_network(true)
     ///     .start()
     ///     .await?;
     /// # Ok(())
@@ -210,7 +211,7 @@ impl Settings {
         let settings = listen::Settings {
             id: "`address`",
             listen: "`listen`",
-            has_tls: self.tls.is_some(),
+            loopback_only: listen::unless_protected(self.tls.is_some(), self.is_network_trusted),
         };
         let listeners = listen(address, self.listen.as_deref(), settings).await?;
         info!(address, data_dir = %data_dir.display(), "this node has no data, and looks for its peers");

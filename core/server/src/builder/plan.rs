@@ -56,6 +56,7 @@ impl Settings {
             accepted_command_order: self.accepted_command_order,
             timing,
             tls: self.tls,
+            is_trusted: self.is_network_trusted,
             #[cfg(feature = "web")]
             web: self.web,
             #[cfg(feature = "http")]

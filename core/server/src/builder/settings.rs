@@ -14,13 +14,13 @@ use crate::admin::recover::Recovery;
 use crate::cluster::bootstrap;
 use crate::error::release::ReleaseWait;
 use crate::machine_type::MachineType;
-#[cfg(feature = "http")]
-use crate::net::listen::parse_explicit;
+#[cfg(any(feature = "http", feature = "web"))]
+use crate::net::listen;
 use crate::net::tls::Tls;
 use crate::node::connectivity::ConnectivityCheck;
 use crate::node::launch::{RunNode, start};
 #[cfg(feature = "web")]
-use crate::rpc::web::Web;
+use crate::rpc::web::{self, Web};
 use crate::service::handle::NodeHandle;
 use crate::storage::blank::is_blank;
 use crate::storage::log::LogStore;
@@ -57,6 +57,7 @@ pub(super) struct Settings {
     pub(super) election_timeout: Duration,
     pub(super) max_command: usize,
     pub(super) tls: Option<Tls>,
+    pub(super) is_network_trusted: bool,
     pub(super) is_admin_remote: bool,
     pub(super) record: Option<PathBuf>,
     #[cfg(feature = "web")]
@@ -101,6 +102,7 @@ impl Settings {
             election_timeout: Duration::from_millis(Timing::DEFAULT.election_ms()),
             max_command: 1 << 20,
             tls: None,
+            is_network_trusted: false,
             is_admin_remote: false,
             record: None,
             #[cfg(feature = "web")]
@@ -129,7 +131,13 @@ impl Settings {
             self.timing()?;
             #[cfg(feature = "http")]
             if let Some(address) = &self.json_api {
-                parse_explicit(address, "`json_api`")?;
+                let address = listen::parse_explicit(address, "`json_api`")?;
+                let limit = listen::unless_protected(self.tls.is_some(), self.is_network_trusted);
+                check_exposure(address, limit).await?;
+            }
+            #[cfg(feature = "web")]
+            if let Some(Web { listen, .. }) = &self.web {
+                check_exposure(listen, web::loopback_only(self.is_network_trusted)).await?;
             }
             #[cfg(feature = "http")]
             if let Some(address) = self.http.take() {
@@ -211,4 +219,11 @@ impl Settings {
             .await?;
         recovery.finish()
     }
+}
+
+/// Fails if a port at this address would be refused later. A name that does not resolve yet is checked when its port opens.
+#[cfg(any(feature = "http", feature = "web"))]
+async fn check_exposure(address: &str, loopback_only: Option<&str>) -> Result<(), Stop> {
+    let resolved = listen::look_up(address).await.unwrap_or_default();
+    listen::check_exposure(address, &resolved, loopback_only)
 }

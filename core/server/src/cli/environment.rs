@@ -7,6 +7,7 @@ use clap::builder::TypedValueParser;
 use clap::{Arg, Command};
 use tracing::warn;
 
+use crate::Stop;
 use crate::telemetry::watch_feed::WATCH_PORT;
 
 const PREFIX: &str = "RAFTBARE_";
@@ -46,6 +47,21 @@ pub(super) fn warn_of_unknown(command: &Command) {
     }
 }
 
+/// Fails if the environment asks for TLS, and this binary would serve in plain text.
+pub(super) fn check_tls(has_tls: bool, is_set: impl Fn(&str) -> bool) -> Result<(), Stop> {
+    const NAMES: [&str; 3] = [
+        "RAFTBARE_TLS_CA",
+        "RAFTBARE_TLS_CERTIFICATE",
+        "RAFTBARE_TLS_KEY",
+    ];
+    match NAMES.into_iter().find(|name| !has_tls && is_set(name)) {
+        Some(name) => Err(Stop::usage(format!(
+            "{name} is set, but this binary has no TLS: build it with the feature \"tls\" of raftbare-server"
+        ))),
+        None => Ok(()),
+    }
+}
+
 /// Returns whether this is one of the variables that Kubernetes sets for each Service, whose name can begin with `raftbare`.
 fn is_service_link(name: &str, value: &OsStr) -> bool {
     let has_port_number = |rest: &str| rest.starts_with(|first: char| first.is_ascii_digit());
@@ -70,5 +86,21 @@ impl<P: TypedValueParser> TypedValueParser for Trimmed<P> {
     ) -> Result<P::Value, clap::Error> {
         let value = value.to_str().map_or(value, |it| it.trim().as_ref());
         self.0.parse_ref(command, argument, value)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_binary_without_tls_refuses_each_tls_variable() {
+        for file in ["CA", "CERTIFICATE", "KEY"] {
+            let variable = format!("RAFTBARE_TLS_{file}");
+            let stop = check_tls(false, |name| name == variable).unwrap_err();
+            assert!(stop.exit_code() == 2 && stop.to_string().contains(&variable));
+            assert_eq!(check_tls(true, |name| name == variable), Ok(()));
+        }
+        assert_eq!(check_tls(false, |_| false), Ok(()));
     }
 }

@@ -1,5 +1,6 @@
 //! [`Serve`]: the flags of a node.
 
+use std::env;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -88,6 +89,9 @@ pub struct Serve {
     /// Listen here for peers and clients [default: follows from the address]
     #[arg(long, env = "RAFTBARE_LISTEN", value_name = "HOST:PORT")]
     listen: Option<String>,
+    /// Only trusted machines can reach this node, so ports without TLS may listen beyond loopback
+    #[arg(long, env = "RAFTBARE_TRUSTED_NETWORK", value_parser = Trimmed(BoolishValueParser::new()))]
+    trusted_network: bool,
     /// Serve /livez, /readyz, /metrics and /status here
     #[arg(long, env = "RAFTBARE_HTTP", value_name = "HOST:PORT")]
     http: Option<String>,
@@ -180,9 +184,12 @@ impl Serve {
     {
         let log = Log::install(self.log_level);
         let flags = Self::augment_args(clap::Command::new("serve"));
-        environment::warn_of_unknown(&ctl::Command::augment_subcommands(flags));
-        raise_file_limit();
-        let result = supervisor::run(configure(self.builder()), application);
+        let is_set = |name: &str| env::var_os(name).is_some_and(|value| !value.is_empty());
+        let result = environment::check_tls(cfg!(feature = "tls"), is_set).and_then(|()| {
+            environment::warn_of_unknown(&ctl::Command::augment_subcommands(flags));
+            raise_file_limit();
+            supervisor::run(configure(self.builder()), application)
+        });
         if let Err(stop) = &result {
             log_remedy(stop);
         }
@@ -215,6 +222,7 @@ impl Serve {
         if let Some(order) = given(self.accept_command_order) {
             builder = builder.accept_command_order(order);
         }
+        builder = builder.trusted_network(self.trusted_network);
         builder = builder.hold_upgrades(self.hold_upgrades);
         builder = builder.election_timeout(Duration::from_millis(self.election_timeout));
         if let Some((id, endpoint)) = self.witness {
@@ -275,6 +283,7 @@ fn with_flags(stop: &Stop) -> String {
         ("`http`", "--http"),
         ("`json_api`", "--json-api"),
         ("`remote_admin`", "--remote-admin"),
+        ("`trusted_network`", "--trusted-network"),
         ("`tls`", "--tls-ca, --tls-certificate and --tls-key"),
     ];
     let replace = |text: String, (method, flag)| text.replace::<&str>(method, flag);

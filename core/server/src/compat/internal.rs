@@ -35,7 +35,7 @@ pub mod links {
 }
 
 pub mod listen {
-    pub use crate::net::listen::{Settings, listen};
+    pub use crate::net::listen::{Settings, listen, unless_protected};
 }
 
 #[cfg(feature = "log")]

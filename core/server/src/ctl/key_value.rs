@@ -8,6 +8,7 @@ use super::output::{Failure, Outcome};
 use crate::Action;
 use crate::doctor::{Answer, MemberView, Observation, Step, View};
 use crate::net::address::Address;
+use crate::net::resolve::is_loopback;
 
 /// The name of the service, and of its binary.
 pub(super) const NAME: &str = "raftbare-kv";
@@ -131,6 +132,10 @@ impl KeyValue<'_> {
             "--data-dir",
             "NEW_DATA_DIR",
         ]);
+        // A server at this address was running, so its operator has declared the network trusted.
+        if !is_loopback(&step.address) {
+            serve.push("--trusted-network".into());
+        }
         if let Some(witness) = members.iter().find(|it| it.is_witness) {
             serve.extend(["--witness".into(), entry(witness)]);
         }

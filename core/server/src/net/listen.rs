@@ -1,8 +1,8 @@
 //! [`listen`]: opens the port of a node.
 //!
 //! A node's advertised address need not belong to its machine: behind NAT and in most clouds it does not, and Debian maps
-//! the machine's own host name to 127.0.1.1. In these cases the node listens on all interfaces. A cluster on loopback
-//! addresses stays unreachable for other machines, because it has no authentication.
+//! the machine's own host name to 127.0.1.1. In these cases the node listens on all interfaces. A port without TLS
+//! has no authentication, so it opens beyond loopback only if the user has declared the network trusted.
 
 use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
@@ -10,7 +10,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 
 use if_addrs::{Interface, get_if_addrs};
 use tokio::net::{TcpListener, TcpSocket, lookup_host};
-use tracing::{info, warn};
+use tracing::warn;
 
 use super::address::Address;
 use super::resolve::{LOOPBACK, resolve, resolve_literal};
@@ -31,8 +31,42 @@ pub struct Settings {
     pub id: &'static str,
     /// The name of the setting that overrides the listen address.
     pub listen: &'static str,
-    /// Whether connections need a certificate.
-    pub has_tls: bool,
+    /// If the port must stay on loopback: the ways to lift that limit, for the error.
+    pub loopback_only: Option<&'static str>,
+}
+
+/// Returns [`Settings::loopback_only`] for a port that can have TLS.
+#[must_use]
+pub fn unless_protected(has_tls: bool, is_trusted: bool) -> Option<&'static str> {
+    let remedy = match cfg!(feature = "tls") {
+        true => {
+            "turn on TLS with `tls`, or set `trusted_network` if only trusted machines can reach the port"
+        }
+        false => {
+            "turn on TLS, which needs the feature \"tls\", or set `trusted_network` if only trusted machines can reach the port"
+        }
+    };
+    (!has_tls && !is_trusted).then_some(remedy)
+}
+
+/// Fails if a port that must stay on loopback would listen at one of these addresses. `address` is their name.
+pub(crate) fn check_exposure(
+    address: &str,
+    bind_addresses: &[SocketAddr],
+    loopback_only: Option<&str>,
+) -> Result<(), Stop> {
+    let mut all = bind_addresses.iter();
+    let exposed = all.find(|local| !local.ip().to_canonical().is_loopback());
+    let Some((exposed, remedy)) = exposed.zip(loopback_only) else {
+        return Ok(());
+    };
+    let name = match address == exposed.to_string() {
+        true => String::new(),
+        false => format!(" (for {address})"),
+    };
+    Err(Stop::usage(format!(
+        "refusing to listen at {exposed}{name} without TLS, because other machines could change the cluster and its data: {remedy}"
+    )))
 }
 
 /// Opens the listeners of a node that advertises `address`. If `explicit` is given, listens there instead.
@@ -98,7 +132,7 @@ async fn shut_out_peer<'a>(address: &str, peers: &'a [String]) -> Option<&'a str
     None
 }
 
-async fn look_up(address: &str) -> io::Result<Vec<SocketAddr>> {
+pub(crate) async fn look_up(address: &str) -> io::Result<Vec<SocketAddr>> {
     match resolve_literal(address) {
         Some(found) => Ok(found),
         None => lookup_host(address).await.map(Iterator::collect),
@@ -159,6 +193,7 @@ fn open(
     bind_addresses: &[SocketAddr],
     settings: Settings,
 ) -> Result<Vec<TcpListener>, Stop> {
+    check_exposure(address, bind_addresses, settings.loopback_only)?;
     // A hosts file can name an address twice.
     let bind_addresses: BTreeSet<_> = bind_addresses.iter().collect();
     let mut listeners = Vec::new();
@@ -174,9 +209,6 @@ fn open(
     }
     if let Some(error) = last_error.filter(|_| listeners.is_empty()) {
         return Err(cannot_listen(address, error, settings));
-    }
-    if !settings.has_tls && bind_addresses.iter().any(|local| !local.ip().is_loopback()) {
-        info!("other machines can reach this node, and it has no authentication: protect its port");
     }
     Ok(listeners)
 }
@@ -276,7 +308,7 @@ mod tests {
             let settings = Settings {
                 id: "the node ID",
                 listen: "`listen`",
-                has_tls: false,
+                loopback_only: unless_protected(false, false),
             };
             let address = format!("localhost:{port}");
             let listeners = listen(&address, None, settings).await.unwrap();

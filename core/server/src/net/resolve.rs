@@ -35,6 +35,16 @@ pub(super) async fn resolve(address: &str) -> Resolved {
     CACHE.resolve(address, look_up).await
 }
 
+/// Returns whether this is `localhost` or a loopback IP address, with a port.
+#[cfg(feature = "ctl")]
+pub(crate) fn is_loopback(address: &str) -> bool {
+    let resolved = resolve_literal(address);
+    resolved.is_some_and(|all| {
+        all.iter()
+            .all(|address| address.ip().to_canonical().is_loopback())
+    })
+}
+
 /// Resolves an IP address or `localhost`, with a port, without asking a name server.
 pub(super) fn resolve_literal(address: &str) -> Option<Vec<SocketAddr>> {
     if let Ok(address) = address.parse() {

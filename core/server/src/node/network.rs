@@ -18,7 +18,7 @@ use crate::machine_type::MachineType;
 use crate::net::accept::accept;
 use crate::net::handshake::verify_peer::Identity;
 use crate::net::links::{LinkOptions, Links};
-use crate::net::listen::{Settings, listen};
+use crate::net::listen::{Settings, listen, unless_protected};
 use crate::net::peers::Peers;
 use crate::net::tls::Tls;
 use crate::node::shared_runtime::SharedRuntime;
@@ -29,12 +29,6 @@ use crate::rpc::json_api::JsonApi;
 use crate::rpc::read_sharing::ReadSharing;
 use crate::util::tasks::{job, task};
 use crate::{Monitor, Stop, StopKind};
-
-const SETTINGS: Settings = Settings {
-    id: "the ID of this node",
-    listen: "`listen`",
-    has_tls: false,
-};
 
 /// The network settings of a node.
 #[derive(Debug, Clone)]
@@ -61,6 +55,8 @@ pub(crate) struct NetworkConfig {
     pub(crate) accepted_command_order: Option<String>,
     pub(crate) timing: Timing,
     pub(crate) tls: Option<Tls>,
+    /// See [`Builder::trusted_network`](crate::Builder::trusted_network).
+    pub(crate) is_trusted: bool,
     #[cfg(feature = "web")]
     pub(crate) web: Option<crate::rpc::web::Web>,
     #[cfg(feature = "http")]
@@ -178,8 +174,10 @@ async fn spawn_tasks(
     }
     #[cfg(feature = "web")]
     if let Some(web) = &config.web {
-        let listener =
-            crate::error::release::bind_when_free(|| crate::rpc::web::listen(web)).await?;
+        let listener = crate::error::release::bind_when_free(|| {
+            crate::rpc::web::listen(web, config.is_trusted)
+        })
+        .await?;
         let (connections, origins) = (connections.clone(), web.origins.clone());
         let serve = move |stream, permit| {
             connections
@@ -190,7 +188,10 @@ async fn spawn_tasks(
     }
     #[cfg(feature = "http")]
     if let Some(api) = &config.json_api {
-        for listener in api.open(config.tls.is_some()).await? {
+        for listener in api
+            .open(unless_protected(config.tls.is_some(), config.is_trusted))
+            .await?
+        {
             tasks.spawn(api.accept(listener, connections.clone()));
         }
     }
@@ -217,8 +218,9 @@ async fn open(config: &NetworkConfig) -> Result<Vec<TcpListener>, Stop> {
         ..
     } = config;
     let settings = Settings {
-        has_tls: tls.is_some(),
-        ..SETTINGS
+        id: "the ID of this node",
+        listen: "`listen`",
+        loopback_only: unless_protected(tls.is_some(), config.is_trusted),
     };
     let listeners = match (address.is_empty(), at) {
         (true, None) => Vec::new(),

@@ -48,11 +48,14 @@ pub(crate) struct JsonApi {
 }
 
 impl JsonApi {
-    pub(crate) async fn open(&self, has_tls: bool) -> Result<Vec<TcpListener>, Stop> {
+    pub(crate) async fn open(
+        &self,
+        loopback_only: Option<&'static str>,
+    ) -> Result<Vec<TcpListener>, Stop> {
         let settings = Settings {
             id: "`json_api`",
             listen: "`json_api`",
-            has_tls,
+            loopback_only,
         };
         let listeners = listen::listen(&self.listen, Some(&self.listen), settings).await?;
         for address in listeners.iter().flat_map(TcpListener::local_addr) {

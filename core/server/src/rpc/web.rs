@@ -12,6 +12,7 @@ use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use tracing::info;
 
 use crate::net::accept::ConnectionPermit;
+use crate::net::listen::{check_exposure, look_up};
 use crate::net::stream::CONNECT_TIMEOUT;
 use crate::protocol::Response;
 use crate::protocol::format::Format;
@@ -37,15 +38,26 @@ pub(crate) struct Web {
     pub(crate) origins: Origins,
 }
 
-pub(crate) async fn listen(web: &Web) -> Result<TcpListener, Stop> {
+/// Returns the ways to open this port beyond loopback, unless the network is trusted. The port never has TLS.
+pub(crate) fn loopback_only(is_trusted: bool) -> Option<&'static str> {
+    (!is_trusted).then_some(
+        "let `web` listen on loopback, behind a proxy with TLS, or set `trusted_network` if only trusted machines can reach the port",
+    )
+}
+
+pub(crate) async fn listen(web: &Web, is_trusted: bool) -> Result<TcpListener, Stop> {
     let at = &web.listen;
-    let listener = TcpListener::bind(at).await;
-    let listener = listener.map_err(|error| {
+    let cannot = |error: io::Error| {
         let text = format!(
             "cannot listen at `{at}` for browsers: {error}. Name an address of this machine and a free port in `web`"
         );
-        Stop::usage(text).with_kind(StopKind::Listen).with_source(error)
-    })?;
+        Stop::usage(text)
+            .with_kind(StopKind::Listen)
+            .with_source(error)
+    };
+    let resolved = look_up(at).await.map_err(cannot)?;
+    check_exposure(at, &resolved, loopback_only(is_trusted))?;
+    let listener = TcpListener::bind(&*resolved).await.map_err(cannot)?;
     info!(address = at, "listens for browsers");
     Ok(listener)
 }

@@ -35,7 +35,8 @@ pub(crate) const JSON: &str = "application/json";
 const SETTINGS: Settings = Settings {
     id: "`http`",
     listen: "`http`",
-    has_tls: false,
+    // This port shows no state, and changes nothing.
+    loopback_only: None,
 };
 
 /// A handle to the server's thread. Dropping it closes the port.

@@ -2,5 +2,6 @@
 //!
 //! Both modules have tests that wait half a minute. Cargo runs one binary at a time, so in one binary those waits overlap.
 
+mod exposure;
 mod processes;
 mod tls;

@@ -17,6 +17,8 @@ mod peers;
 mod routine;
 #[cfg(unix)]
 mod scripts;
+#[cfg(target_os = "linux")]
+mod trusted_network;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
@@ -29,7 +31,7 @@ use serde::{Deserialize, Serialize};
 
 /// All numbers that were written. The answer is the place of the new one.
 #[derive(Default, Serialize, Deserialize)]
-struct Numbers(Vec<u64>);
+pub(crate) struct Numbers(Vec<u64>);
 
 impl StateMachine for Numbers {
     type Command = u64;

@@ -30,7 +30,7 @@ use self::authority::Authority;
 
 /// All bytes that were written. The answer is their number.
 #[derive(Default, Serialize, Deserialize)]
-struct Bytes(Vec<u8>);
+pub(crate) struct Bytes(Vec<u8>);
 
 impl StateMachine for Bytes {
     type Command = Vec<u8>;
@@ -45,14 +45,14 @@ impl StateMachine for Bytes {
 type Cluster = raftbare_kit::Cluster<Bytes>;
 
 /// Prepares a cluster of this size, and its certificate authority.
-fn prepared(size: u64) -> (Cluster, Authority) {
+pub(crate) fn prepared(size: u64) -> (Cluster, Authority) {
     let cluster = Cluster::new(size);
     let authority = Authority::new(&cluster.path(""), "our authority");
     (cluster, authority)
 }
 
 /// Makes a certificate for the host in the address of this node.
-fn certify(cluster: &Cluster, authority: &Authority, id: u64) -> Tls {
+pub(crate) fn certify(cluster: &Cluster, authority: &Authority, id: u64) -> Tls {
     let (host, _) = cluster.address(id).rsplit_once(':').unwrap();
     authority.certify(&format!("node-{id}"), host, 2999)
 }

@@ -46,6 +46,10 @@ selector=$(kubectl get service jobs -o go-template='{{range $key, $value := .spe
 await "$(kubectl get configmap jobs -o jsonpath='{.data.RAFTBARE_PEERS}')," kubectl get pods -l "${selector%,}" \
     -o jsonpath='{range .items[*]}{.spec.hostname}.{.spec.subdomain}:{.spec.containers[0].ports[0].containerPort},{end}'
 
+# The manifest declares its network trusted, so a policy must cover the same pods.
+await "$selector" kubectl get networkpolicy jobs \
+    -o go-template='{{range $key, $value := .spec.podSelector.matchLabels}}{{$key}}={{$value}},{{end}}'
+
 # The guide's repair pod has the volume. It has no probe that would restart it, and no label that would put it in the Service.
 kubectl debug jobs-0 --copy-to=repair --container=jobs --same-node --profile=restricted -- sleep infinity
 await "sleep data-jobs-0" kubectl get pod repair \

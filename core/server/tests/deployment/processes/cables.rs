@@ -26,7 +26,12 @@ async fn run_server((id, directory, device): Settings) {
     input.recv().await;
     let builder = Service::<Numbers>::builder(id, directory);
     let builder = builder.first_nodes([1, 2].map(|id| (id, format!("192.0.2.{id}:7100"))));
-    let node = builder.witness(3, device).start().await.unwrap();
+    let node = builder
+        .trusted_network(true)
+        .witness(3, device)
+        .start()
+        .await
+        .unwrap();
     while let Some(line) = input.recv().await {
         let has_written = line == "write" && node.write(id).await.is_ok();
         let status = node.status();

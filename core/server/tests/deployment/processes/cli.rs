@@ -244,6 +244,8 @@ fn the_exit_code_says_whether_a_restart_can_help() {
     );
     fails("serve --json-api 7110", 2, "--json-api needs HOST:PORT");
     assert!(!hosts.data_dir(1).exists());
+    let everywhere = format!("serve --listen 0.0.0.0:{}", ports::port());
+    fails(&everywhere, 2, "--tls-key, or set --trusted-network");
     fails(
         "serve --listen http://127.0.0.1:1",
         2,
