@@ -1,6 +1,6 @@
 //! Membership changes and leadership transfer: `add-node`, `remove-node` and `transfer`.
 
-use raftbare::replica::{Payload, Refusal, Replica};
+use raftbare::replica::{Payload, Problem, Refusal, Replica};
 use raftbare::{LogIndex, NodeId};
 use raftbare_server::StateMachine;
 use raftbare_server::custom::{Access, Inside};
@@ -195,6 +195,13 @@ pub(crate) async fn transfer<M: StateMachine + Send>(node: &Access<M>, to: NodeI
             return Answer::Refused(format!(
                 "node {to} is a witness, which has no data and cannot lead"
             ));
+        }
+        // Each transfer holds up all writes until it ends, and each retry of the client would begin another.
+        if replica
+            .problems()
+            .any(|problem| problem == Problem::MemberSilent(to))
+        {
+            return Answer::TryAgain(format!("node {to} does not answer: is it running?"));
         }
         match replica.transfer_leadership(to) {
             Ok(()) => Answer::TryAgain(format!("node {to} has not taken over yet: is it running?")),

@@ -96,6 +96,17 @@ fn the_leader_hands_over() {
     nodes.run(&["put", "color", "red"]);
 }
 
+/// Each transfer would hold up the writes, for as long as the command retries.
+#[test]
+fn no_transfer_begins_to_a_node_that_is_down() {
+    let mut nodes = Nodes::running(3);
+    nodes[3].kill();
+    let error = nodes.refused(&["transfer", "3"]);
+    assert!(error.contains("node 3 does not answer"), "{error}");
+    nodes.start(3, &[]);
+    nodes.until(&["transfer", "3"], "node 3 leads");
+}
+
 /// Two nodes that may open few files have more clients than they have room for. They still find each other.
 #[cfg(unix)]
 #[test]
