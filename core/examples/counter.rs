@@ -1,5 +1,5 @@
 //! A replicated counter: three nodes with UDP and a durable store each. Run it with `--new` the first time, and without that
-//! flag to continue counting.
+//! flag to continue counting. The stores are in the working directory.
 //!
 //! It has no snapshots and no clients. `docs/tutorials/runtime.md` adds snapshots, and the checks that separate processes
 //! need: it refuses another node's store, and datagrams for another node or cluster.
@@ -32,7 +32,7 @@ fn main() {
 
 fn run(id: u64, start: Start, socket: &UdpSocket, peers: &[SocketAddr; 3]) -> Result<()> {
     socket.set_read_timeout(Some(Duration::from_millis(1)))?;
-    let database = Database::create(std::env::temp_dir().join(format!("counter-{id}.redb")))?;
+    let database = Database::create(format!("counter-{id}.redb"))?;
     let mut options = ReplicaOptions::default();
     options.max_call_entries = 512; // A full call fits into a datagram, which macOS limits to 9,216 bytes.
     let mut replica = Replica::restart(NodeId::new(id), options, load(&database)?, start)

@@ -41,7 +41,7 @@ use tracing::level_filters::LevelFilter;
 use self::args::{
     AnyCommand, Cli, ClusterArgs, Command, Peers, RecoverArgs, ServeArgs, WitnessArgs,
 };
-use crate::lab::{bench, check, cluster, growth, watched};
+use crate::lab::{bench, check, cluster, directory, growth, watched};
 use crate::pairs::{Outcome, Pairs, Write};
 use crate::server::{self, recovery, witness};
 use crate::util::failure::Failure;
@@ -160,12 +160,10 @@ async fn run(command: Command) -> Result<(), Failure> {
 }
 
 async fn run_cluster(args: ClusterArgs) -> Result<(), Failure> {
-    let name = if args.witness {
-        "raftbare-kv-witness"
-    } else {
-        "raftbare-kv"
+    let dir = match args.dir {
+        Some(dir) => dir,
+        None => directory::default(args.witness)?,
     };
-    let dir = args.dir.unwrap_or_else(|| std::env::temp_dir().join(name));
     data_dir::check_name(&dir)?;
     let options = cluster::Options {
         dir,
@@ -220,6 +218,13 @@ async fn recover(args: RecoverArgs) -> Result<(), Failure> {
     // The only member needs a recovery just to delete the marker of a last copy.
     if args.others.is_empty() && !has_last_copy(id, &args.dir) {
         return Err(recovery::needs_others());
+    }
+    if !args.accept_data_loss {
+        return Err(Failure::usage(format!(
+            "this would make node {id} the only member, and lose the writes that only the other servers have. Choose the \
+             survivor with the newest log in `status`. Nothing has changed. To go ahead, repeat the command with \
+             --accept-data-loss"
+        )));
     }
     let options = recovery::Options {
         id,

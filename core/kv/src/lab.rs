@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `processes`, `wires` | the nodes as child processes, and proxies that can partition them |
 //! | `cluster`, `table` | `cluster`: three nodes and a live status table |
+//! | `directory` | the default data directory of `cluster` |
 //! | `watch` | the web server behind `cluster --watch` |
 //! | `watched` | `watch`: the same page for any other service |
 //! | `check` | `check`: verifies recordings against the rules of the Raft paper |
@@ -14,6 +15,7 @@
 pub(crate) mod bench;
 pub(crate) mod check;
 pub(crate) mod cluster;
+pub(crate) mod directory;
 pub(crate) mod growth;
 pub(crate) mod processes;
 mod table;

@@ -1,6 +1,7 @@
 //! The directory of a store: a power failure leaves a new one in place, and users learn when a restart would empty it.
 #![cfg(target_os = "linux")]
 
+use std::fs;
 use std::mem::MaybeUninit;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -40,7 +41,7 @@ fn a_new_directory_is_synced_with_its_parent() {
     assert!(is_opened, "the node has not opened the directory above");
 }
 
-/// `/dev/shm` is in memory on every Linux. On many, so is the temporary directory, where `cluster` and `bench` put stores.
+/// `/dev/shm` is in memory on every Linux. On many, so is the temporary directory, where `bench` puts stores.
 #[test]
 fn users_learn_that_a_store_is_in_memory() {
     let dir = tempfile::tempdir_in("/dev/shm").unwrap();
@@ -50,8 +51,49 @@ fn users_learn_that_a_store_is_in_memory() {
         &["cluster", "--port", "0", "--seconds", "0"][..],
         &["bench", "--seconds", "0"],
     ] {
-        let output = kv(arguments).env("TMPDIR", dir.path()).output().unwrap();
+        let output = kv(arguments)
+            .env("TMPDIR", dir.path())
+            .current_dir(&dir)
+            .output()
+            .unwrap();
         let text = String::from_utf8(output.stdout).unwrap();
         assert!(text.contains("is in memory (tmpfs)"), "{text}");
     }
+}
+
+#[test]
+fn cluster_uses_the_working_directory_and_asks_before_it_leaves_old_stores_behind() {
+    let [temporary, first, second] = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let run = |command: &mut Command, working: &Path| {
+        let output = command
+            .env("TMPDIR", temporary.path())
+            .current_dir(working)
+            .output()
+            .unwrap();
+        (
+            output.status.code(),
+            String::from_utf8(output.stderr).unwrap(),
+        )
+    };
+    let cluster = || kv(&["cluster", "--port", "0", "--seconds", "1"]);
+    let has_store = |dir: &Path| dir.join("raftbare-kv-cluster/node-1.redb").exists();
+
+    let old = temporary.path().join("raftbare-kv");
+    fs::create_dir_all(old.join("node-1.store")).unwrap();
+    fs::write(old.join("node-1.log"), "").unwrap();
+    assert_eq!(run(&mut cluster(), first.path()).0, Some(0));
+    assert!(has_store(first.path()));
+
+    fs::remove_dir(old.join("node-1.store")).unwrap();
+    start_and_stop(&old);
+    assert_eq!(run(&mut cluster(), first.path()).0, Some(0));
+    let (code, error) = run(&mut cluster(), second.path());
+    assert_eq!(code, Some(2), "{error}");
+    let commands = Vec::from_iter(error.lines().filter_map(|line| line.strip_prefix("  ")));
+    let [resume, afresh] = commands.try_into().unwrap();
+    let paste = |line| run(Command::new("sh").args(["-c", line]), second.path()).0;
+    assert_eq!(paste(resume), Some(0));
+    assert!(old.join("node-2.log").exists() && !has_store(second.path()));
+    assert_eq!(paste(afresh), Some(0));
+    assert!(has_store(second.path()));
 }

@@ -3,6 +3,8 @@
 //! ```sh
 //! cargo run -p raftbare-server --features web --example poll -- 1   # then 2 and 3
 //! ```
+//!
+//! The nodes keep their data in the working directory.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -45,7 +47,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
         .get(2)
         .map_or("http://localhost:8000", String::as_str);
     let address = |id: u16| format!("127.0.0.1:{}", first + 2 + id);
-    let directory = std::env::temp_dir().join(format!("raftbare-poll-{first}-{id}"));
+    let directory = format!("raftbare-poll-{first}-{id}");
     let _poll = Service::<Poll>::builder(id.into(), directory)
         .first_nodes((1..=3).map(|id| (id.into(), address(id))))
         .web(format!("127.0.0.1:{}", first - 1 + id), [website])

@@ -12,9 +12,9 @@ test("two pages buy the last lamps, and go on without a node", { timeout: TIMEOU
   const website = await serve(t, here, { pages: { "/shop.html": html, "/favicon.ico": "" } });
   const [first] = await reservePorts(6);
   const folder = mkdtempSync(join(here, "shop-"));
-  const env = { ...process.env, SHOP_PORT: `${first}`, SHOP_WEBSITE: website, TMPDIR: folder, TEMP: folder };
+  const env = { ...process.env, SHOP_PORT: `${first}`, SHOP_WEBSITE: website };
   const nodes = ["1", "2", "3"].map((id) =>
-    spawn(process.env.RAFTBARE_SHOP, [id], { env, stdio: ["ignore", "pipe", "inherit"] }),
+    spawn(process.env.RAFTBARE_SHOP, [id], { cwd: folder, env, stdio: ["ignore", "pipe", "inherit"] }),
   );
   t.after(() => nodes.forEach((node) => node.kill("SIGKILL")));
   await Promise.all(nodes.map((node) => once(node.stdout, "data")));

@@ -4,10 +4,9 @@ import { createInterface } from "node:readline";
 import { expect } from "vitest";
 import { requiredEnv } from "./harness.js";
 
-/** Starts `raftbare-kv`, with temporary files in `directory`. Returns its page's URL, and a function that stops it. */
+/** Starts `raftbare-kv`, in the working directory `directory`. Returns its page's URL, and a function that stops it. */
 export async function startServers(directory: string, ...options: string[]): Promise<[string, () => Promise<unknown>]> {
-  const env = { ...process.env, TMPDIR: directory };
-  const child = spawn(requiredEnv("RAFTBARE_KV"), options, { env, stdio: ["ignore", "pipe", "inherit"] });
+  const child = spawn(requiredEnv("RAFTBARE_KV"), options, { cwd: directory, stdio: ["ignore", "pipe", "inherit"] });
   const ended = once(child, "exit");
   let url = "";
   for await (const line of createInterface({ input: child.stdout })) {

@@ -29,7 +29,7 @@ pub(crate) fn test(file: &Path, directory: &Path) -> Result<()> {
     let shop = |arguments: &[&str]| {
         let mut command = program(file);
         command.env("SHOP_PORT", &port).env("TMPDIR", directory);
-        command.args(arguments);
+        command.args(arguments).current_dir(directory);
         command
     };
     let mut nodes = Vec::new();

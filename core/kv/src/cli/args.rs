@@ -111,8 +111,7 @@ pub(crate) enum Command {
         #[command(flatten)]
         peers: Peers,
     },
-    /// Recover from quorum loss: make one stopped server the only member. This has no dry run, and writes that only the
-    /// other servers had are lost
+    /// Recover from quorum loss: make one stopped server the only member. Writes that only the other servers had are lost
     Recover(RecoverArgs),
     /// Show the role and the progress of each node
     Status {
@@ -143,8 +142,7 @@ pub(crate) enum Command {
 
 #[derive(Debug, Args)]
 pub(crate) struct ClusterArgs {
-    /// The directory for their stores and logs [default: raftbare-kv, or raftbare-kv-witness, in the system's temporary
-    /// directory]
+    /// The directory for their stores and logs [default: raftbare-kv-cluster, or raftbare-kv-cluster-witness]
     #[arg(long, visible_alias = "data-dir")]
     pub(super) dir: Option<PathBuf>,
     /// The port of node 1; the other nodes use the following ports. 0 picks free ports
@@ -250,6 +248,9 @@ pub(crate) struct RecoverArgs {
     /// last copy of writes, and is already the only member
     #[arg(long, value_parser = lists::ids, value_name = "ID,ID,...")]
     pub(super) others: Vec<List<u64>>,
+    /// Recover. Without this flag, the command changes nothing
+    #[arg(long)]
+    pub(super) accept_data_loss: bool,
     /// As for `serve`. The witness must be reachable, so that it can be fenced against the other servers
     #[arg(long, value_parser = lists::witness, value_name = "ID=PLACE")]
     pub(super) witness: Option<Peer>,

@@ -87,7 +87,9 @@ fn a_survivor_is_recovered_as_printed() {
     nodes[3].kill();
     let refusal = run(&nodes, "raftbare-ctl recover --data-dir .").unwrap_err();
     assert!(refusal.contains("`raftbare-kv recover`"), "{refusal}");
-    run(&nodes, &recover).unwrap();
+    let refusal = run(&nodes, &recover).unwrap_err();
+    assert!(refusal.contains("Nothing has changed"), "{refusal}");
+    run(&nodes, &format!("{recover} --accept-data-loss")).unwrap();
     nodes.start(3, &[]);
     assert_eq!(nodes.run(&["get", "color"]), "red");
     doctor(&nodes, "is healthy");

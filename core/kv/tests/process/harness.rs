@@ -152,7 +152,15 @@ impl Nodes {
     pub(crate) fn recover(&self, id: &str, others: &str, witness: &str) -> (Option<i32>, String) {
         let (dir, witness) = (self.dir.to_str().unwrap(), format!("--witness=4={witness}"));
         let arguments = [
-            "recover", "--id", id, "--others", others, "--dir", dir, &witness,
+            "recover",
+            "--id",
+            id,
+            "--others",
+            others,
+            "--dir",
+            dir,
+            &witness,
+            "--accept-data-loss",
         ];
         said(&kv(&arguments))
     }

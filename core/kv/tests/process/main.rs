@@ -145,7 +145,10 @@ fn all_subcommands_take_the_usual_flags_and_refuse_a_quoted_directory() {
         (&format!("witness --address {address}"), "has quotes"),
         ("cluster --port 0 --seconds 1", "has quotes"),
         ("bench --seconds 1", "has quotes"),
-        ("recover --id 1 --others 2", "there is no store"),
+        (
+            "recover --id 1 --others 2 --accept-data-loss",
+            "there is no store",
+        ),
     ] {
         let (code, error) = said(&kv(&Vec::from_iter(line.split(' ').chain(flags))));
         assert!(code == Some(2) && error.contains(text), "{line}: {error}");

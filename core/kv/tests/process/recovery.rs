@@ -10,7 +10,13 @@ use crate::{kv, said};
 fn recover_first(nodes: &Nodes, others: &str) -> (Option<i32>, String) {
     let dir = nodes.dir.to_str().unwrap();
     said(&kv(&[
-        "recover", "--id=1", "--others", others, "--dir", dir,
+        "recover",
+        "--id=1",
+        "--others",
+        others,
+        "--dir",
+        dir,
+        "--accept-data-loss",
     ]))
 }
 
@@ -55,7 +61,15 @@ fn only_a_sole_member_with_the_marker_of_a_last_copy_is_recovered_without_others
     let mut nodes = Nodes::running(2);
     (1..=2).for_each(|id| nodes[id].kill());
     let dir = nodes.dir.clone();
-    let recover_alone = || said(&kv(&["recover", "--id=1", "--dir", dir.to_str().unwrap()]));
+    let recover_alone = || {
+        said(&kv(&[
+            "recover",
+            "--id=1",
+            "--dir",
+            dir.to_str().unwrap(),
+            "--accept-data-loss",
+        ]))
+    };
     let assert_needs_others = || {
         let (code, error) = recover_alone();
         assert!(code == Some(2) && error.contains("--others"), "{error}");

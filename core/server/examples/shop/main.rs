@@ -6,7 +6,8 @@
 //! ```
 //!
 //! Serve `shop.html` at <http://localhost:8000>, beside a `node_modules` with the npm package. Stop a node with Ctrl-C: the
-//! page keeps working, and the node prints the command with which `sqlite3` shows its orders.
+//! page keeps working, and the node prints the command with which `sqlite3` shows its orders. The nodes keep their data in
+//! the working directory.
 
 mod tables;
 
@@ -38,7 +39,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
         _ => return Err("usage: shop 1|2|3, or shop buy PRODUCT".into()),
     };
 
-    let directory = env::temp_dir().join(format!("raftbare-shop-{first}-{id}"));
+    let directory = env::current_dir()?.join(format!("raftbare-shop-{first}-{id}"));
     let shop = Service::<Sqlite<Shop>>::builder(id.into(), &directory)
         .first_nodes((1..=3).map(|id| (id.into(), address(id))))
         .web(format!("127.0.0.1:{}", first - 1 + id), [website])

@@ -21,7 +21,7 @@ pub(super) fn refuse_recovery(path: &Path) -> Outcome {
     let mut entries = fs::read_dir(dir).into_iter().flatten().flatten();
     match entries.any(|it| it.file_name().to_str().is_some_and(is_store)) {
         true => Err(Failure::unusable(format!(
-            "{} has the data of the key-value server: use `{NAME} recover`, which has no dry run",
+            "{} has the data of the key-value server: use `{NAME} recover`",
             dir.display()
         ))),
         false => Ok(()),
@@ -50,7 +50,6 @@ impl KeyValue<'_> {
             "Keep its data directory, and add its machine again with a NEW_ID that was never used";
         let action = step.remedy.action;
         Some(match action {
-            Action::Recover => action.sentence(node) + ". This command has no dry run",
             Action::Replace | Action::Rejoin if self.is_witness(step) => format!(
                 "{} {node}, and name an empty witness in `--witness` of both servers, with a node ID that was never used",
                 if action == Action::Replace {

@@ -34,6 +34,9 @@ fn mistake_in(path: &Path, exists: impl Fn(&Path) -> bool) -> Option<&'static st
     let new_names = Vec::from_iter(new.filter_map(|it| Some(it.file_name()?.to_string_lossy())));
     // An apostrophe within a name, as in `o'brien`, quotes nothing.
     let is_quoted = |name: &str| name.contains('"') || name.trim_matches(QUOTES) != name;
+    let is_variable = |rest: &str| {
+        rest.starts_with(|first: char| first.is_ascii_alphabetic() || "_{(".contains(first))
+    };
     let text = path.to_string_lossy();
     if new_names.is_empty() {
         None
@@ -47,6 +50,8 @@ fn mistake_in(path: &Path, exists: impl Fn(&Path) -> bool) -> Option<&'static st
         Some("has quotes, which no shell has removed: write the setting without them")
     } else if text.starts_with('~') {
         Some("begins with `~`, which no shell has expanded: write the full path")
+    } else if text.strip_prefix('$').is_some_and(is_variable) {
+        Some("begins with a variable, which no shell has expanded: write the full path")
     } else if new_names.iter().any(|it| it.contains(" # ")) {
         Some("includes a comment: move the comment to a line of its own")
     } else {
@@ -175,6 +180,8 @@ mod tests {
             ("/srv/“data”/1", "quotes"),
             ("~/data", "`~`"),
             ("~", "`~`"),
+            ("$HOME/data", "a variable"),
+            ("${STATE_DIRECTORY}", "a variable"),
             (" /srv/data", "begins with a space"),
             ("/srv/data  # note", "comment"),
         ] {
@@ -182,7 +189,13 @@ mod tests {
             assert!(found.is_some_and(|it| it.contains(mistake)), "{path}");
             assert_eq!(mistake_in(Path::new(path), |_| true), None);
         }
-        for path in ["/srv/'old'/data", "o'brien", "/RUNNER~1/data", "node #1"] {
+        for path in [
+            "/srv/'old'/data",
+            "o'brien",
+            "/C$/data",
+            "/RUNNER~1/data",
+            "node #1",
+        ] {
             assert_eq!(mistake_in(Path::new(path), exists), None, "{path}");
         }
     }

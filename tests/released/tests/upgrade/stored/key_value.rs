@@ -72,7 +72,16 @@ impl Stored {
         let dir = self.processes.dir().to_str().unwrap();
         run_kv(
             Today,
-            &["recover", "--id", id, "--others", others, "--dir", dir],
+            &[
+                "recover",
+                "--id",
+                id,
+                "--others",
+                others,
+                "--dir",
+                dir,
+                "--accept-data-loss",
+            ],
         )
     }
 
