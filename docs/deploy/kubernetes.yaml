@@ -12,7 +12,6 @@ data:
   RAFTBARE_HTTP: 0.0.0.0:7180
   # The nodes have no TLS. The NetworkPolicy below protects them.
   RAFTBARE_TRUSTED_NETWORK: "true"
-  RAFTBARE_ALLOW_BOOTSTRAP: "false"
 ---
 apiVersion: v1
 kind: Service
@@ -102,8 +101,6 @@ spec:
           command: [/usr/local/bin/job-queue, serve]
           envFrom:
             - configMapRef: { name: jobs }
-            # This map exists only during the first start, and overrides the map above.
-            - configMapRef: { name: jobs-bootstrap, optional: true }
           env:
             - name: POD_NAME
               valueFrom:

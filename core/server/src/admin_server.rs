@@ -175,6 +175,7 @@ impl AdminServer {
             Request::Interrupt { index } => {
                 protocol::send(stream, &Reply::Ok(handle.interrupt(index))).await
             }
+            Request::Init => protocol::refuse(stream, "this node has a store already".into()).await,
             Request::FinalizeUpgrade => {
                 let version = tokio::select! {
                     version = handle.finalize_upgrade() => version,

@@ -56,8 +56,9 @@ impl<M: StateMachine + Send> Builder<M> {
 
     /// Sets the initial cluster: the node IDs and addresses of its members, including this node. Default: this node alone.
     ///
-    /// Give the same list to all of these nodes. The cluster bootstraps when all are up for the first time; after that, a
-    /// majority is enough. An address is the `HOST:PORT` at which the other nodes reach the node.
+    /// Give the same list to all of these nodes. The cluster bootstraps when all are up for the first time, and
+    /// [allow that](Self::allow_bootstrap). After that, a majority is enough. An address is the `HOST:PORT` at which the
+    /// other nodes reach the node.
     #[doc(alias("bootstrap", "initial_cluster"))]
     pub fn first_nodes<A: Into<String>>(
         mut self,
@@ -68,14 +69,15 @@ impl<M: StateMachine + Send> Builder<M> {
         self
     }
 
-    /// Sets whether this node may take part in bootstrapping a new cluster if its data directory is empty. Default: `true`.
+    /// Sets whether this node may take part in bootstrapping a new cluster if its data directory is empty. Default: only if all
+    /// addresses of the cluster are `localhost` or loopback IP addresses, as in a test, or if it has none.
     ///
-    /// Turn it off once the cluster exists. A node whose volume is missing then fails in [`start`](Self::start) with exit
-    /// code 3, and cannot start a second cluster. [`join`](Self::join), [`restore`](crate::restore) and
-    /// [`recover`](crate::recover) still work. A node with a [peer list](Service::with_peers) waits instead of failing, and
-    /// joins its cluster by itself.
+    /// Pass `true` only at the first start of a new cluster, on all its nodes. With `false`, a node whose volume is missing
+    /// fails in [`start`](Self::start) with exit code 3, and cannot start a second cluster. [`join`](Self::join),
+    /// [`restore`](crate::restore) and [`recover`](crate::recover) still work. A node with a [peer list](Service::with_peers)
+    /// waits instead of failing: it joins its cluster by itself, or `raftbare-ctl init` creates a new cluster.
     pub fn allow_bootstrap(mut self, is_allowed: bool) -> Self {
-        self.settings.allows_bootstrap = is_allowed;
+        self.settings.allows_bootstrap = Some(is_allowed);
         self
     }
 
@@ -261,9 +263,10 @@ impl<M: StateMachine + Send> Builder<M> {
     /// #     type Answer = i64;
     /// #     fn apply(&mut self, add: i64, _: &Context) -> i64 { self.0 += add; self.0 }
     /// # }
-    /// # async fn run() -> Result<(), Stop> {
+    /// # async fn run(is_new_cluster: bool) -> Result<(), Stop> {
     /// let counter = Service::<Counter>::builder(1, "counter-data")
     ///     .first_nodes([(1, "alpha:7100"), (2, "beta:7100"), (3, "gamma:7100")])
+    ///     .allow_bootstrap(is_new_cluster)
     ///     .tls(Tls {
     ///         ca: "ca.pem".into(),
     ///         certificate: "alpha.pem".into(),

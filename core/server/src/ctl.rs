@@ -27,6 +27,7 @@ mod changes;
 #[cfg(feature = "sqlite")]
 mod database;
 mod doctor;
+mod init;
 mod key_value;
 mod offline;
 mod output;
@@ -48,6 +49,7 @@ pub use changes::{Remove, Resync, Skip, Transfer};
 #[cfg(feature = "sqlite")]
 pub use database::{Import, Vacuum};
 pub use doctor::Doctor;
+pub use init::Init;
 pub use offline::{Recover, Restore};
 use output::{Failure, Outcome};
 pub use status::ShowStatus;
@@ -71,6 +73,8 @@ Exit codes:
 #[command(about = None, long_about = None)]
 #[non_exhaustive]
 pub enum Command {
+    /// Create a new, empty cluster of the running nodes, if none of them has data
+    Init(Init),
     /// Show all members and their problems. The exit code tells the health of the cluster
     Status(ShowStatus),
     /// Ask all nodes, and show what is wrong and the steps to take. This changes nothing
@@ -139,6 +143,7 @@ impl Command {
     async fn dispatch(self, application: Application) -> Outcome {
         let service = application.service;
         match self {
+            Self::Init(init) => init.run(service).await,
             Self::Status(it) => it.run(service).await,
             Self::Doctor(it) => it.run(service).await,
             Self::Wait(it) => it.run(service).await,

@@ -96,6 +96,8 @@ pub enum Action {
     RenewCertificate,
     /// Take the address of a node that is not a member off the peer lists.
     Unlist,
+    /// Create a new, empty cluster of the running nodes. That does nothing unless all of them answer, and none has data.
+    Init,
 }
 
 impl Action {
@@ -138,6 +140,7 @@ impl Remedy {
             Action::Remove | Action::Replace => format!("remove {}", self.node?),
             Action::Resync => format!("resync {}", self.node?),
             Action::Skip { index } => format!("skip {index}"),
+            Action::Init => "init".into(),
             Action::Recover => "recover".into(),
             Action::Restore => "restore BACKUP_FILE".into(),
             _ => return None,
@@ -196,6 +199,7 @@ impl Action {
             Self::FinalizeUpgrade => "finalize the upgrade, which rules out a rollback",
             Self::Backup => "keep NODE running, and take a backup there",
             Self::Transfer => "transfer the leadership to NODE",
+            Self::Init => "create an empty cluster",
             Self::Remove => "remove NODE",
             Self::Unlist => {
                 "take NODE off the peer list of each member, which reads its list at its next restart"

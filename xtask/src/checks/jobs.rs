@@ -10,7 +10,8 @@ use anyhow::{Result, ensure};
 /// Three nodes take two jobs, and a worker gets both.
 pub(crate) fn run() -> Result<()> {
     let (file, directory) = (workspace::example("jobs")?, tempfile::tempdir()?);
-    let peers = [(); 3].map(|()| raftbare_ports::address());
+    let mut peers = [(); 3].map(|()| raftbare_ports::address());
+    peers.sort();
     let jobs = |arguments: &[&str]| {
         let mut command = program(&file);
         command.env("RAFTBARE_PEERS", peers.join(","));
@@ -27,6 +28,7 @@ pub(crate) fn run() -> Result<()> {
         ]))
     };
     let _nodes = [serve("1", 0)?, serve("2", 1)?, serve("3", 2)?];
+    process::run(&mut jobs(&["init", "--data-dir", "1"]))?;
     process::run(&mut jobs(&["add", "sweep", "mop"]))?;
     let done = run_and_read(&mut jobs(&["work"]))?;
     ensure!(

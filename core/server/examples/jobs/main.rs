@@ -4,6 +4,7 @@
 //! cargo build -p raftbare-server --features cli --example jobs
 //! export RAFTBARE_PEERS=127.0.0.1:7201,127.0.0.1:7202,127.0.0.1:7203
 //! for n in 1 2 3; do target/debug/examples/jobs serve --data-dir jobs-$n --address 127.0.0.1:720$n & done
+//! target/debug/examples/jobs init --data-dir jobs-1
 //! target/debug/examples/jobs add sweep mop
 //! target/debug/examples/jobs work
 //! target/debug/examples/jobs status --data-dir jobs-1

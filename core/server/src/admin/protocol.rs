@@ -56,6 +56,9 @@ pub(crate) enum Request {
     Remove {
         id: u64,
     },
+    /// At a node without a store: lets it bootstrap a cluster, for as long as the connection stays open. Any other node than the
+    /// first peer returns the address of that peer.
+    Init,
     /// Returns the finalized version.
     FinalizeUpgrade,
     /// Returns the file with the old state of node `id`, unless that node keeps its state.

@@ -1,9 +1,10 @@
-//! The admin socket of a node that has no store yet. It can only say why the node waits, and what it finds at its peers.
+//! The admin socket of a node that has no store yet. It says why the node waits and what it finds at its peers, and takes `init`.
 
 use std::convert::Infallible;
 use std::io;
 use std::path::Path;
 
+use tokio::io::AsyncReadExt as _;
 use tokio::sync::watch;
 
 use super::observe::Observer;
@@ -52,6 +53,7 @@ async fn answer(
         service,
         peers,
         tls,
+        init,
     } = surveyor;
     let request = protocol::accept(
         &mut stream,
@@ -61,6 +63,13 @@ async fn answer(
         },
     )
     .await?;
+    if matches!(request, Request::Init) && !address.is_empty() {
+        if let Some(first) = peers.first().filter(|first| **first != address) {
+            return protocol::send(&mut stream, &Reply::Ok(first)).await;
+        }
+        let _permission = init.subscribe();
+        return stream.read_u8().await.map(drop);
+    }
     if let Some(tls) = &tls {
         let files = OwnFiles::check(tls, &address).await;
         status.problems.extend(files.problems(0));

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use raftbare_service::StateMachine;
+use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 use tracing::info;
@@ -39,7 +40,7 @@ impl<M: StateMachine + Send> Service<M> {
     /// |---|---|---|
     /// | has data | any | resumes. The only server of a cluster serves no client until it has asked its peers, nor while one has another cluster |
     /// | is empty | have a leader | joins under a new node ID, and replaces the member that had this address |
-    /// | is empty | all respond, are empty, and have the same list | bootstraps a cluster |
+    /// | is empty | all respond, are empty, and have the same list | bootstraps a cluster, during `raftbare-ctl init` or if all [allow that](Builder::allow_bootstrap) |
     /// | is empty | anything else | waits without a timeout, and logs why |
     ///
     /// Order, case and an `http://` prefix do not matter. A missing port or a repeated address fails the start with exit code 2.
@@ -47,9 +48,6 @@ impl<M: StateMachine + Send> Service<M> {
     /// back. If several peers are on its machine, it takes the address of its last start, or else fails.
     ///
     /// `start` returns once this node is a voter. Drop its future to stop waiting.
-    ///
-    /// **Losing every listed volume looks like a first start,** and bootstraps an empty cluster. Once the cluster exists, turn
-    /// [`allow_bootstrap`](Builder::allow_bootstrap) off: empty nodes still join, but otherwise wait.
     ///
     /// ```no_run
     /// # use raftbare_server::{Context, Service, StateMachine, Stop};
@@ -175,6 +173,7 @@ impl Settings {
             service: self.machine.service_name,
             peers,
             tls: self.tls.clone(),
+            init: watch::Sender::default(),
         })
     }
 
@@ -216,7 +215,11 @@ impl Settings {
         let listeners = listen(address, self.listen.as_deref(), settings).await?;
         info!(address, data_dir = %data_dir.display(), "this node has no data, and looks for its peers");
         let witnesses = Vec::from_iter(self.witnesses.iter().map(|it| it.0));
-        let node = EmptyNode::new(address.to_owned(), surveyor.clone(), self.allows_bootstrap);
+        let node = EmptyNode::new(
+            address.to_owned(),
+            surveyor.clone(),
+            self.allows_bootstrap(),
+        );
         let store_dir = data_dir.join(STORE);
         let assignment = node.run(
             listeners,
@@ -237,8 +240,7 @@ impl Settings {
             true => info!(id, "the cluster has given this node a node ID"),
             false => info!(
                 id,
-                "bootstrapping a new, empty cluster, because no listed peer has data. From now on, start all nodes with \
-                 `allow_bootstrap(false)`, or `--allow-bootstrap false`"
+                "bootstrapping a new, empty cluster, because no listed peer has data"
             ),
         }
         blocking(move || blank::create(&data_dir, (id, store), &initial_cluster)).await

@@ -26,6 +26,7 @@ use crate::util::queue_limit::QueueLimit;
 impl Settings {
     /// Validates the settings. The node gets its store from `open`.
     pub(super) fn into_config(self, open: Open) -> Result<NodeConfig, Stop> {
+        let allows_bootstrap = self.allows_bootstrap();
         let timing = self.timing()?;
         let options = self.engine_options(timing);
         let witness_policy = self.witness_policy();
@@ -80,7 +81,7 @@ impl Settings {
             witness_policy,
             connectivity_check: self.connectivity_check,
             open,
-            allows_bootstrap: self.allows_bootstrap,
+            allows_bootstrap,
             has_quarantine: self.has_quarantine,
             dialect: None,
             holds_upgrades: self.holds_upgrades,

@@ -14,8 +14,10 @@ use crate::admin::recover::Recovery;
 use crate::cluster::bootstrap;
 use crate::error::release::ReleaseWait;
 use crate::machine_type::MachineType;
+use crate::net::address::Address;
 #[cfg(any(feature = "http", feature = "web"))]
 use crate::net::listen;
+use crate::net::resolve::is_loopback;
 use crate::net::tls::Tls;
 use crate::node::connectivity::ConnectivityCheck;
 use crate::node::launch::{RunNode, start};
@@ -43,7 +45,8 @@ pub(super) struct Settings {
     pub(super) first_nodes: Vec<(u64, String)>,
     /// The argument of [`with_peers`](crate::Service::with_peers). With it, `id` is 0 until the node has a store.
     pub(super) peers: Option<Vec<String>>,
-    pub(super) allows_bootstrap: bool,
+    /// `None` leaves the decision to the addresses.
+    pub(super) allows_bootstrap: Option<bool>,
     pub(super) has_quarantine: bool,
     pub(super) witnesses: Vec<(u64, String)>,
     pub(super) throttles_writes: bool,
@@ -88,7 +91,7 @@ impl Settings {
             data_dir,
             first_nodes: Vec::new(),
             peers: None,
-            allows_bootstrap: true,
+            allows_bootstrap: None,
             has_quarantine: true,
             witnesses: Vec::new(),
             throttles_writes: true,
@@ -160,10 +163,22 @@ impl Settings {
         })
     }
 
+    /// Returns whether this node may bootstrap without `init`.
+    pub(super) fn allows_bootstrap(&self) -> bool {
+        let first_nodes = self.first_nodes.iter().map(|(_, address)| address);
+        let all = first_nodes
+            .chain(self.peers.iter().flatten())
+            .chain(&self.address);
+        // An invalid address reaches no peer, or gets an error of its own.
+        let mut valid = all.filter_map(|address| Address::clean(address).ok());
+        self.allows_bootstrap
+            .unwrap_or_else(|| valid.all(|address| is_loopback(&address)))
+    }
+
     /// Returns the function that opens the store, and checks that it belongs to this service and its types.
     pub(super) fn opener(&self) -> Open {
         let (id, data_dir, machine) = (self.id, self.data_dir.clone(), self.machine);
-        let needs_data = !self.allows_bootstrap && self.join.is_none();
+        let needs_data = !self.allows_bootstrap() && self.join.is_none();
         let accepted_order = self.accepted_command_order.clone();
         let open = move || {
             // Check before `open`, which would create a store in the empty mount point.

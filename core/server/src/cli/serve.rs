@@ -98,12 +98,12 @@ pub struct Serve {
     /// Serve writes, reads and queries here, as JSON over HTTP
     #[arg(long, env = "RAFTBARE_JSON_API", value_name = "HOST:PORT")]
     json_api: Option<String>,
-    /// Whether to create a new cluster if no peer has data. Set it to false once the cluster exists
+    /// Whether to create a cluster without `init` whenever no peer has data. Only for throwaway clusters
     #[arg(
         long,
         env = "RAFTBARE_ALLOW_BOOTSTRAP",
         value_name = "true|false",
-        default_value_t = true,
+        default_value_t = false,
         action = ArgAction::Set,
         value_parser = Trimmed(BoolishValueParser::new()),
         hide_possible_values = true

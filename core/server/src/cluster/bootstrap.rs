@@ -146,8 +146,8 @@ pub(crate) fn forbidden(id: u64, store_dir: &Path) -> Stop {
     Stop::store(
         StopKind::MissingData,
         format!(
-            "node {id} has no data in {}, and `allow_bootstrap` is off: mount its volume, or correct the path. A new node needs \
-             `join`. Allow bootstrapping only for the first start of a new cluster",
+            "node {id} has no data in {}, and may not bootstrap: mount its volume, or correct the path. A new node needs \
+             `join`. Only the first start of a new cluster needs `allow_bootstrap(true)`, on all its nodes",
             store_dir.display()
         ),
     )

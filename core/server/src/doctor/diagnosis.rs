@@ -73,6 +73,8 @@ pub enum Condition {
     NoCorrectBinary,
     /// The node runs without its volume.
     VolumeMissing,
+    /// These nodes have never had a cluster.
+    NewCluster,
     /// The cluster to which a witness belongs is gone.
     Retired,
     /// A listed peer was removed on purpose, or has moved.
@@ -111,6 +113,7 @@ impl fmt::Display for Condition {
             Self::HasPanicked => "its log shows a recent panic",
             Self::NoCorrectBinary => "no binary can complete the command",
             Self::VolumeMissing => "the node has started without its volume",
+            Self::NewCluster => "these nodes have never had any data",
             Self::Retired => "the cluster of that witness is gone for good, as after a restore",
             Self::Decommissioned => "you have removed it for good, or moved it to another address",
             Self::Needed => "it is meant to be a member, and no copy of its data directory runs at another address",

@@ -1,14 +1,18 @@
 //! The rules for what is missing: members, a quorum, or the whole cluster.
 
+use raftbare::NodeId;
+use raftbare::replica::Problem;
+
 use super::census::{
     BAD_COPY, Census, DIVERGED, LOST_DATA, NO_VOTE, Reported, SILENT, Server, is_majority,
 };
 use super::{Answer, Condition, Diagnosis, MemberView, Observation, Step, View};
-use crate::Action;
 use crate::cluster::problem_table::{
-    ASK_A_MEMBER, DUPLICATE_NODE, Kind, MEMBER_DISPLACED, NO_DATA, NO_QUORUM, NO_SOUND_SNAPSHOT,
-    NOT_A_PEER, NOT_THE_MEMBER, ONLY_COPY_MISSING, PEER_ABSENT, SERVER_MISSING, VOLUME_MISSING,
+    ASK_A_MEMBER, BOOTSTRAP_FORBIDDEN, DUPLICATE_NODE, Kind, MEMBER_DISPLACED, NO_DATA, NO_QUORUM,
+    NO_SOUND_SNAPSHOT, NOT_A_PEER, NOT_THE_MEMBER, ONLY_COPY_MISSING, PEER_ABSENT, SERVER_MISSING,
+    VOLUME_MISSING,
 };
+use crate::{Action, Finding};
 
 /// Explains each missing member, and each running node that is not a member yet.
 pub(super) fn members(census: &Census<'_>, diagnosis: &mut Diagnosis) {
@@ -407,4 +411,17 @@ pub(super) fn cluster(
             .push(first.step(Action::Restore).only_if(Condition::AllLost));
     }
     former_members(diagnosis);
+    diagnosis.step(init(observations, servers));
+}
+
+/// Returns the step that creates a new cluster at the first peer, if the nodes wait for nothing else.
+fn init(observations: &[Observation], servers: &[Server<'_>]) -> Option<Step> {
+    let awaits_init = Finding::of(Problem::Troubled {
+        node: NodeId::new(0),
+        trouble: BOOTSTRAP_FORBIDDEN,
+    });
+    let mut problems = servers.iter().flat_map(|server| &server.problems);
+    problems.find(|problem| **problem == awaits_init)?;
+    let first = observations.iter().map(|peer| &peer.address).min()?;
+    Some(Step::new(Action::Init.here(), first).only_if(Condition::NewCluster))
 }

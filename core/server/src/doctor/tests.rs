@@ -324,7 +324,7 @@ fn a_node_without_data_does_not_guess() {
     cluster("ss").down(2).empty(1)
         .gives("member_silent unknown: VolumeMissing MountVolume1; Start2 | OnlyRemoved Recover | AllLost Restore1");
     cluster("ss").empty(1).empty(2).troubled(1, 0, BOOTSTRAP_FORBIDDEN)
-        .gives("not_bootstrapped unknown: MountVolume1; MountVolume2 | OnlyRemoved Recover | AllLost Restore1");
+        .gives("not_bootstrapped unknown: MountVolume1; MountVolume2 | OnlyRemoved Recover | AllLost Restore1; NewCluster Init1");
 }
 
 #[test]

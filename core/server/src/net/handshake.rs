@@ -106,6 +106,10 @@ pub(crate) struct Details {
     /// The encoded [types of the commands](crate::protocol::command_types). Only sent by clients, since release 0.1.13.
     #[serde(deserialize_with = "empty_if_missing")]
     pub(crate) command_types: Vec<u8>,
+    /// With [`Survey::Empty`]: whether `init` may bootstrap a cluster with this node, because no existing cluster claims it.
+    /// Only sent since release 0.1.13.
+    #[serde(deserialize_with = "empty_if_missing")]
+    pub(crate) accepts_init: bool,
 }
 
 impl Default for Details {
@@ -118,6 +122,7 @@ impl Default for Details {
             version: None,
             release: env!("CARGO_PKG_VERSION").to_owned(),
             command_types: Vec::new(),
+            accepts_init: false,
         }
     }
 }

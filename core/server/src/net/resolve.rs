@@ -36,7 +36,6 @@ pub(super) async fn resolve(address: &str) -> Resolved {
 }
 
 /// Returns whether this is `localhost` or a loopback IP address, with a port.
-#[cfg(feature = "ctl")]
 pub(crate) fn is_loopback(address: &str) -> bool {
     let resolved = resolve_literal(address);
     resolved.is_some_and(|all| {

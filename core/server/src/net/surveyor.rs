@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 
+use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use crate::net::handshake::survey::{EmptyState, StoreState, Survey};
@@ -39,9 +40,16 @@ pub(crate) struct Surveyor {
     /// The peer list, normalized and sorted.
     pub(crate) peers: Vec<String>,
     pub(crate) tls: Option<Tls>,
+    /// Has a receiver for each `init` that is running at this node.
+    pub(crate) init: watch::Sender<()>,
 }
 
 impl Surveyor {
+    /// Returns whether an operator orders a bootstrap at this moment.
+    pub(crate) fn has_init(&self) -> bool {
+        self.init.receiver_count() > 0
+    }
+
     /// Returns the extension of a request.
     pub(crate) fn details(&self) -> Details {
         let peers = self.peers.clone();
@@ -82,7 +90,10 @@ impl Surveyor {
     async fn ask(&self, address: &str) -> Found {
         match dial(address, &Hello::Witness, &self.details(), self.tls.as_ref()).await {
             Ok((_, Ok(info), details)) => match details.survey {
-                Some(Survey::Empty(state)) => Found::Empty(info, state),
+                Some(Survey::Empty(mut state)) => {
+                    state.may_bootstrap |= details.accepts_init && self.has_init();
+                    Found::Empty(info, state)
+                }
                 Some(Survey::Stored(state)) => Found::Stored(info, state),
                 Some(Survey::Request { .. }) | None => Found::Stranger(
                     "it does not answer a survey: check the address and its port".into(),

@@ -12,6 +12,8 @@ mod cables;
 mod cli;
 #[cfg(unix)]
 mod file_limit;
+#[cfg(unix)]
+mod init;
 mod peers;
 #[cfg(unix)]
 mod routine;

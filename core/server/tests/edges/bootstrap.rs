@@ -191,3 +191,19 @@ async fn first_nodes_that_a_restored_cluster_lacks_are_reported_on_both_sides() 
     until("node 1 names neither", || strangers(&cluster).is_empty()).await;
     assert_eq!(agree(&cluster).await, [0]);
 }
+
+#[tokio::test]
+async fn a_node_with_an_address_beyond_loopback_does_not_bootstrap_unasked() {
+    let cluster = Cluster::new(1);
+    // The node stops before it uses the advertised address.
+    let builder = cluster
+        .standalone(1)
+        .address("192.0.2.1:7100")
+        .listen(cluster.address(1));
+    let stop = builder.start().await.unwrap_err();
+    assert!(
+        stop.exit_code() == 3 && stop.to_string().contains("`allow_bootstrap(true)`"),
+        "{stop}"
+    );
+    assert!(!cluster.path(1).join("store").exists());
+}

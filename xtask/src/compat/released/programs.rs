@@ -232,15 +232,18 @@ fn three_servers(command: &mut Command) -> Result<()> {
     readme::run(command.get_program().as_ref(), working_directory(command)?)
 }
 
-/// Starts three nodes in the data directories 1 to 3, and gives `command` their peer list.
+/// Starts three nodes in the data directories 1 to 3, creates their cluster, and gives `command` their peer list.
 fn start_peers(command: &mut Command, flags: &[&str]) -> Result<[Node; 3]> {
-    let peers = [(); 3].map(|()| raftbare_ports::address());
+    let mut peers = [(); 3].map(|()| raftbare_ports::address());
+    peers.sort();
     command.env("RAFTBARE_PEERS", peers.join(","));
     let start = |dir, peer: usize| {
         let mut serve = again(command, &["serve", "--data-dir", dir])?;
         Node::start(serve.args(flags).args(["--address", &peers[peer]]))
     };
-    Ok([start("1", 0)?, start("2", 1)?, start("3", 2)?])
+    let nodes = [start("1", 0)?, start("2", 1)?, start("3", 2)?];
+    run(&mut again(command, &["init", "--data-dir", "1"])?)?;
+    Ok(nodes)
 }
 
 /// Simulations are slow without optimisation.

@@ -173,9 +173,10 @@ impl EmptyNode {
     }
 
     fn state(&self) -> EmptyState {
+        let is_allowed = self.allows_bootstrap || self.surveyor.has_init();
         EmptyState {
             peers: self.surveyor.peers.clone(),
-            may_bootstrap: self.allows_bootstrap && self.claimant().is_none(),
+            may_bootstrap: is_allowed && self.claimant().is_none(),
         }
     }
 
@@ -219,6 +220,7 @@ impl EmptyNode {
         };
         let details = Details {
             survey: Some(Survey::Empty(self.state())),
+            accepts_init: self.claimant().is_none(),
             ..self.surveyor.details()
         };
         write_value(&mut stream, &(welcome, details), MAX_HANDSHAKE).await

@@ -60,6 +60,7 @@ pub(crate) fn without_store(
         return Ok(EmptyStep::Join(address.to_owned(), id));
     }
     check_no_data(&findings)?;
+    let first = state.peers.first().unwrap_or(&own.address);
     let mut members = Vec::new();
     for (id, (address, found)) in ids_from(1).zip(&findings) {
         let Found::Empty(peer, theirs) = found else {
@@ -76,7 +77,7 @@ pub(crate) fn without_store(
             return Err(Wait::new(WRONG_PEER, detail));
         }
         if !theirs.may_bootstrap {
-            let detail = format!("{address} does not allow it");
+            let detail = format!("{address} does not allow it; the first peer is {first}");
             return Err(Wait::new(BOOTSTRAP_FORBIDDEN, detail));
         }
         members.push(Member {

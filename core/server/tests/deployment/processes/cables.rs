@@ -27,6 +27,7 @@ async fn run_server((id, directory, device): Settings) {
     let builder = Service::<Numbers>::builder(id, directory);
     let builder = builder.first_nodes([1, 2].map(|id| (id, format!("192.0.2.{id}:7100"))));
     let node = builder
+        .allow_bootstrap(true)
         .trusted_network(true)
         .witness(3, device)
         .start()

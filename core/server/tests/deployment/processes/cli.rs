@@ -67,6 +67,7 @@ pub(crate) fn binary(hosts: &Processes, host: u64, arguments: &str) -> Command {
     command.env("RAFTBARE_ADDRESS", &hosts.addresses[&host]);
     command.env("RAFTBARE_DATA_DIR", hosts.data_dir(host));
     command
+        .env("RAFTBARE_ALLOW_BOOTSTRAP", "true")
         .env("RAFTBARE_LISTEN", "")
         .env(
             "RAFTBARE_ELECTION_TIMEOUT",

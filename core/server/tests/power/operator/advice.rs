@@ -50,6 +50,7 @@ pub(super) enum Condition {
     VolumeMissing,
     Retired,
     Decommissioned,
+    NewCluster,
     Needed,
     Refused,
     WrongState,

@@ -15,7 +15,7 @@ pub(super) fn holds(site: &mut Site, advice: &Advice, step: &Step) -> bool {
         Condition::Lost | Condition::Refused | Condition::Persists => false,
         // Each host is meant to be a member.
         Condition::Needed => true,
-        Condition::Decommissioned => false,
+        Condition::Decommissioned | Condition::NewCluster => false,
         // No command of this service is slow.
         Condition::Overdue => true,
         Condition::Running => host.is_some_and(|it| site.is_awake(it)),

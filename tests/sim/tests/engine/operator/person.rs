@@ -133,7 +133,7 @@ impl World {
                     is_damaged(&it.snapshot) || it.stored().last_position() == LogPosition::ZERO
                 }),
             // No fault starts a node twice.
-            Condition::KnowsOlderCopy => false,
+            Condition::KnowsOlderCopy | Condition::NewCluster => false,
             // The operator on real nodes covers this.
             Condition::OnlyRemoved => false,
             // Simulated nodes have no peer list.
