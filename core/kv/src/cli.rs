@@ -7,8 +7,7 @@
 //! A node listens as a server does by default (`Builder::listen`), at its own address in `--peers`. Ctrl-C stops a node
 //! gracefully. A second Ctrl-C stops it at once, and loses no acknowledged write. A node whose store fails exits with code 3.
 //!
-//! `--create-cluster` does nothing while the store has data. A node that bootstraps alone has only best-effort protection
-//! against a missing volume, and `status` warns if its addresses lead to different clusters. `add-node` refuses a node of
+//! Only `init` creates a cluster, and `status` warns if its addresses lead to different clusters. `add-node` refuses a node of
 //! another cluster, a second node with the same ID, and a copy of a running node.
 //!
 //! # A witness in `status`
@@ -43,7 +42,7 @@ use self::args::{
 };
 use crate::lab::{bench, check, cluster, directory, growth, watched};
 use crate::pairs::{Outcome, Pairs, Write};
-use crate::server::{self, recovery, witness};
+use crate::server::{self, init, recovery, witness};
 use crate::util::failure::Failure;
 use crate::util::output::{escaped_for, print_line};
 use crate::v1::store;
@@ -111,6 +110,14 @@ fn run_to_exit(command: Command) -> ExitCode {
 async fn run(command: Command) -> Result<(), Failure> {
     match command {
         Command::Cluster(args) => run_cluster(args).await,
+        Command::Init { id, peers, dir } => match init::run(id, &peers.by_id()?, &dir).await? {
+            true => print_line(format_args!(
+                "node {id} has a new cluster: start all nodes with `serve`"
+            )),
+            false => print_line(format_args!(
+                "node {id} has data already, so nothing has changed"
+            )),
+        },
         Command::Serve(args) => run_server(args).await,
         Command::Witness(args) => run_witness(args).await,
         Command::Watch { nodes, program } => watched::run(nodes, program).await,
@@ -178,17 +185,20 @@ async fn run_cluster(args: ClusterArgs) -> Result<(), Failure> {
 }
 
 async fn run_server(args: ServeArgs) -> Result<(), Failure> {
+    if !args.create_cluster.is_empty() && !store::exists(&args.dir, args.id) {
+        return Err(Failure::usage(format!(
+            "{} has no store of node {}, and --create-cluster creates no cluster: mount the volume, or correct --data-dir. \
+             For a new cluster, run `raftbare-kv init` once, and remove the flag",
+            args.dir.display(),
+            args.id
+        )));
+    }
     let options = server::Options {
         id: args.id,
         peers: args.peers.by_id()?,
         dir: args.dir,
         listen: args.listen,
         is_network_trusted: args.trusted_network,
-        initial_voters: args
-            .create_cluster
-            .into_iter()
-            .flat_map(|list| list.0)
-            .collect(),
         witness: args
             .witness
             .map(|(id, place)| (id, lists::with_brackets(place))),

@@ -10,7 +10,7 @@
 //! | `check` | `check`: verifies recordings against the rules of the Raft paper |
 //! | `bench`, `growth` | `bench`: throughput and latency, and how they change as the data grow |
 //!
-//! May import `client`, `protocol`, `pairs` and `util`. It starts servers as processes, and never imports `server`.
+//! May import `v1`, `client`, `protocol`, `pairs` and `util`. It starts servers as processes, and never imports `server`.
 
 pub(crate) mod bench;
 pub(crate) mod check;

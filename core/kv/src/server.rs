@@ -1,12 +1,13 @@
 //! `serve`: the process of a node, from its options to shutdown.
 //!
-//! `frontend` serves its connections, and `bootstrap` creates the cluster. [`witness`] and [`recovery`] are the other
-//! subcommands that own a data directory.
+//! `frontend` serves its connections, and `bootstrap` registers the members. `init`, [`witness`] and [`recovery`] are the
+//! other subcommands that own a data directory.
 //!
 //! May import `v1`, `handlers`, `client`, `protocol` and `util`.
 
 mod bootstrap;
 mod frontend;
+pub(crate) mod init;
 pub mod listen;
 pub mod recovery;
 pub mod witness;
@@ -53,8 +54,6 @@ pub struct Options {
     pub is_network_trusted: bool,
     /// The data directory.
     pub dir: PathBuf,
-    /// The voters with which to bootstrap a cluster if the store is empty. If there are none, the node waits to be added.
-    pub initial_voters: Vec<u64>,
     /// The node ID of a witness, and its serial device or address.
     pub witness: Option<(u64, String)>,
     /// The maximum number of commands between two snapshots. The size of the log can make a snapshot due earlier.
@@ -72,19 +71,7 @@ pub struct Options {
 /// Runs a node until a signal stops it or its store fails.
 pub async fn serve(options: Options) -> Result<(), Failure> {
     let id = options.id;
-    let Some(address) = options.peers.get(&id) else {
-        let message = format!("--peers has no address for node {id}: add `{id}=HOST:PORT`");
-        return Err(Failure::usage(message));
-    };
-    if let Some(voter) = options
-        .initial_voters
-        .iter()
-        .find(|id| !options.peers.contains_key(id))
-    {
-        let message =
-            format!("--create-cluster names node {voter}, but --peers has no address for it");
-        return Err(Failure::usage(message));
-    }
+    let address = own_address(id, &options.peers)?;
     check_witness(&options)?;
     raise_file_limit();
     let listeners = listen::listen(
@@ -120,13 +107,22 @@ pub async fn serve(options: Options) -> Result<(), Failure> {
     }
 }
 
+fn own_address(id: u64, peers: &BTreeMap<u64, String>) -> Result<&String, Failure> {
+    let missing = || {
+        Failure::usage(format!(
+            "--peers has no address for node {id}: add `{id}=HOST:PORT`"
+        ))
+    };
+    peers.get(&id).ok_or_else(missing)
+}
+
 fn check_witness(options: &Options) -> Result<(), Failure> {
     let Some((id, _)) = &options.witness else {
         return Ok(());
     };
-    if *id == options.id || options.initial_voters.contains(id) {
+    if *id == options.id {
         return Err(Failure::usage(format!(
-            "witness {id} has the node ID of a server: give it its own ID, and leave it out of --create-cluster"
+            "witness {id} has the node ID of a server: give it its own ID"
         )));
     }
     Ok(())
@@ -157,20 +153,10 @@ async fn start(
     if let Some((id, place)) = &options.witness {
         builder = builder.witness(*id, place);
     }
-    // The service checks that no existing cluster lists a node that bootstraps alone.
-    let is_single_voter =
-        !options.initial_voters.is_empty() && options.initial_voters.iter().all(|it| *it == id);
-    if is_single_voter {
-        builder = builder.first_nodes([(id, "")]);
-    }
     let (service, node) = custom.start(builder).await?;
-    let (shared, voters) = (handshake.clone(), options.initial_voters.clone());
-    node.visit(move |mut it| {
-        shared
-            .initial_voters
-            .bootstrap(&mut it, &voters, is_single_voter);
-    })
-    .await;
+    let shared = handshake.clone();
+    node.visit(move |inside| shared.initial_voters.read(&inside))
+        .await;
     let frontend = Arc::new(Frontend::new(node, handshake, options.witness.clone()));
     for listener in listeners {
         let shared = frontend.clone();

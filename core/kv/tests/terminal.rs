@@ -19,17 +19,11 @@ const KV: &str = env!("CARGO_BIN_EXE_raftbare-kv");
 
 /// A node that bootstraps its cluster alone. Returns the value of `--peers`, too.
 fn serve(dir: &Path) -> (Command, String) {
-    let peers = format!("1={}", ports::address());
+    let addresses = [(1, ports::address())].into();
+    raftbare_kit::kv::init(KV, 1, &addresses, dir);
+    let peers = raftbare_kit::kv::peers(&addresses);
     let mut command = Command::new(KV);
-    command.args([
-        "serve",
-        "--id",
-        "1",
-        "--create-cluster",
-        "1",
-        "--peers",
-        &peers,
-    ]);
+    command.args(["serve", "--id", "1", "--peers", &peers]);
     command.arg("--dir").arg(dir);
     (command, peers)
 }

@@ -60,11 +60,11 @@
 //! member confirms that its node ID was never in use. A board that is the whole initial cluster has no protection.
 //! Once a cluster of boards has its cluster ID, it also refuses each empty store that it has not invited.
 //!
-//! Two runtimes do not follow the rule. They bootstrap on the user's order, without asking a peer, so the user must give
+//! Two runtimes do not follow the rule. They bootstrap on the user's order, even if a peer is silent, so the user must give
 //! that order only once:
 //!
-//! - **The key-value server** bootstraps if it has `--create-cluster` and an empty store. Peers refuse it by store ID
-//!   afterwards, but a majority of nodes without data forms a second cluster. A single voter listens first, as servers do.
+//! - **The key-value server** bootstraps at `raftbare-kv init`, which refuses only if a peer answers as a member. Otherwise,
+//!   peers refuse the node by store ID afterwards, but a majority of nodes without data forms a second cluster.
 //! - **The npm package with dynamic membership** bootstraps a cluster of one on `create()`, unless it has joined a
 //!   cluster, and at once if it has no transport. Node IDs and cluster IDs are random. So a member that has lost its data
 //!   joins as another node, and two clusters never mix.

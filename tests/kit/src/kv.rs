@@ -30,6 +30,35 @@ pub fn serve(
     command
 }
 
+/// Creates a cluster of `voters` at node `id`, unless that node has been started or initialized before.
+///
+/// Returns the flags that `serve` then needs: releases up to 0.1.12 have no `init`.
+pub fn init(
+    binary: impl AsRef<OsStr>,
+    id: u64,
+    voters: &BTreeMap<u64, String>,
+    dir: &Path,
+) -> Vec<String> {
+    if dir.join(format!("node-{id}.redb")).exists() {
+        return Vec::new();
+    }
+    let mut command = Command::new(binary);
+    command.args(["init", "--id", &id.to_string(), "--peers", &peers(voters)]);
+    let output = command
+        .arg("--dir")
+        .arg(dir)
+        .output()
+        .expect("the binary starts");
+    if String::from_utf8_lossy(&output.stderr).contains("unrecognized subcommand") {
+        return voters
+            .keys()
+            .map(|id| format!("--create-cluster={id}"))
+            .collect();
+    }
+    assert!(output.status.success(), "{output:?}");
+    Vec::new()
+}
+
 /// Returns the value of `--peers`.
 pub fn peers(addresses: &BTreeMap<u64, String>) -> String {
     let peers = addresses.iter().map(|(id, at)| format!("{id}={at}"));

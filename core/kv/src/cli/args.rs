@@ -49,6 +49,17 @@ pub(crate) enum AnyCommand {
 pub(crate) enum Command {
     /// Start three nodes on this machine and show a table of them
     Cluster(ClusterArgs),
+    /// Create a new cluster of the nodes in --peers. Run this once, for one node, before you start that node
+    Init {
+        /// The ID of that node
+        #[arg(long)]
+        id: u64,
+        #[command(flatten)]
+        peers: Peers,
+        /// The data directory of that node
+        #[arg(long, visible_alias = "data-dir", default_value = "raftbare-kv-data")]
+        dir: PathBuf,
+    },
     /// Run one node
     Serve(ServeArgs),
     /// Run a witness: the third voter of two servers, which stores no commands
@@ -92,7 +103,7 @@ pub(crate) enum Command {
         #[command(flatten)]
         peers: Peers,
     },
-    /// Add a node as a voter. Start it first, with `serve` and without `--create-cluster`
+    /// Add a node as a voter. Start it first, with `serve` and without `init`
     AddNode {
         #[arg(value_parser = lists::peer, value_name = "ID=HOST:PORT")]
         node: (u64, String),
@@ -176,11 +187,11 @@ pub(crate) struct ServeArgs {
     /// The data directory
     #[arg(long, visible_alias = "data-dir", default_value = "raftbare-kv-data")]
     pub(super) dir: PathBuf,
-    /// Bootstrap a new cluster with these voters. Use it on one node only; ignored if the store is not empty
-    #[arg(long, value_parser = lists::ids, value_name = "ID,ID,...")]
+    /// Creates no cluster. A node without a store refuses this flag, and names `init`
+    #[arg(long, hide = true, value_parser = lists::ids, value_name = "ID,ID,...")]
     pub(super) create_cluster: Vec<List<u64>>,
     /// A third voter for two servers: the serial device of a board, or the HOST:PORT of `witness`. Pass it to both
-    /// servers, and leave it out of `--create-cluster`
+    /// servers, and leave it out of the `--peers` of `init`
     #[arg(long, value_parser = lists::witness, value_name = "ID=PLACE")]
     pub(super) witness: Option<Peer>,
     /// Listen on this address instead of this node's address in `--peers`

@@ -60,7 +60,7 @@ impl Candidate {
         let id = self.status.id;
         Answer::Refused(format!(
             "node {id} belongs to another cluster, and can have the only copy of its data: check the address. To add that \
-             machine, start it with another --dir, and without --create-cluster"
+             machine, start it with another --dir, and without `init`"
         ))
     }
 

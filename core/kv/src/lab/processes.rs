@@ -1,6 +1,7 @@
 //! The nodes of a cluster on this machine, as processes.
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
@@ -11,10 +12,12 @@ use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
 use crate::client::status;
+use crate::lab::directory;
 use crate::lab::watch::Feed;
 use crate::lab::wires::Wires;
 use crate::protocol::Status;
 use crate::util::failure::Failure;
+use crate::v1::store;
 use raftbare_server::custom::WATCH_PORT;
 use raftbare_server::internal::data_dir;
 use raftbare_server::internal::disk::SNAPSHOT_LOADED;
@@ -131,7 +134,20 @@ impl Processes {
         self.nodes().any(|it| it.0 == id)
     }
 
+    /// Starts all nodes. Creates their cluster first, unless a node has run before.
     pub(crate) fn start_all(&mut self) -> Result<(), Failure> {
+        if directory::stores(&self.dir)
+            .iter()
+            .all(|name| name.starts_with("node-1."))
+        {
+            let cannot = |error: &dyn Display| {
+                let message = format!("cannot create a cluster in {}: {error}", self.dir.display());
+                Failure::new(Failure::STORE, message)
+            };
+            data_dir::create(&self.dir).map_err(|error| cannot(&error))?;
+            let voters = self.peers.keys().copied();
+            store::create_cluster(&self.dir, 1, voters).map_err(|error| cannot(&error))?;
+        }
         let ids: Vec<_> = self.nodes().map(|it| it.0).collect();
         ids.into_iter().try_for_each(|id| self.start_one(id))
     }
@@ -202,10 +218,6 @@ impl Processes {
             .arg("--dir")
             .arg(&self.dir)
             .args(&self.arguments);
-        if id == 1 {
-            let voters: Vec<_> = self.peers.keys().map(u64::to_string).collect();
-            command.args(["--create-cluster", &voters.join(",")]);
-        }
         if let Some((witness, address)) = &self.witness {
             let proxy = self.proxies.get(&(id, *witness)).unwrap_or(address);
             command.args(["--witness", &format!("{witness}={proxy}")]);
@@ -286,7 +298,7 @@ impl Processes {
     }
 }
 
-fn cannot_listen(error: impl std::fmt::Display) -> Failure {
+fn cannot_listen(error: impl Display) -> Failure {
     Failure::failed(format!("cannot listen: {error}"))
 }
 

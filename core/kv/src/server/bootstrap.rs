@@ -1,6 +1,7 @@
-//! Bootstrap: one node creates the cluster, and the leader then registers each member's store ID in the membership.
+//! Bootstrap: `init` writes the initial voters into one node's store, and the leader then registers each member's store ID
+//! in the membership.
 //!
-//! `--create-cluster` is the user's order, which takes the place of the [bootstrap rule](raftbare_service::bootstrap).
+//! `init` is the user's order, which takes the place of the [bootstrap rule](raftbare_service::bootstrap).
 
 use std::ops::ControlFlow;
 use std::sync::OnceLock;
@@ -29,29 +30,16 @@ impl InitialVoters {
         self.0.get()
     }
 
-    /// Bootstraps a cluster of `voters`, if there are any and the log is empty. Then reads the initial voters from the log.
-    ///
-    /// With `is_single_voter`, the service bootstraps instead, after it has waited for an existing cluster to contact this
-    /// node.
-    pub(crate) fn bootstrap<M: StateMachine>(
-        &self,
-        inside: &mut Inside<'_, M>,
-        voters: &[u64],
-        is_single_voter: bool,
-    ) {
+    /// Reads the initial voters from the log, if it still has them.
+    pub(crate) fn read<M: StateMachine>(&self, inside: &Inside<'_, M>) {
         let node = inside.engine.replica().node();
-        if is_single_voter && node.config().voters.is_empty() {
+        if node.config().voters.is_empty() {
             info!(
-                "the store is empty: bootstrapping a cluster, unless an existing cluster has this node as a member"
+                "this node has no data, and waits for a cluster to add it. To create a new cluster, stop one node, run \
+                 `raftbare-kv init` with its --id, --peers and --data-dir, and start it again"
             );
-            self.0.get_or_init(|| vec![node.id().get()]);
-        } else if inside
-            .engine
-            .bootstrap(&voters.iter().copied().map(NodeId::new).collect::<Vec<_>>())
-        {
-            info!(?voters, "the store is empty: bootstrapping a cluster");
         }
-        let log = inside.engine.replica().node().log();
+        let log = node.log();
         if let Some((_, first)) = log.get_position_and_config(LogIndex::new(1)) {
             self.0
                 .get_or_init(|| first.voters.iter().map(|id| id.get()).collect());
@@ -71,7 +59,7 @@ impl InitialVoters {
         match self.get() {
             Some(own) if own != peer_voters => Err(format!(
                 "node {from} belongs to another cluster than node {to}: one was created with {peer_voters:?}, the other with {own:?}. \
-                 Check --peers, and whether a node with --create-cluster has started without its volume. `status` shows \
+                 Check --peers, and whether `init` has run twice. `status` shows \
                  both clusters: until you know which has your data, delete no data directory"
             )),
             _ => Ok(()),

@@ -10,8 +10,8 @@ use std::fs::{self, File};
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
-use raftbare::NodeId;
 use raftbare::replica::Stored;
+use raftbare::{ClusterConfig, LogEntries, LogEntry, LogPosition, NodeId, codec};
 use raftbare_server::internal::store::{LogStore, Owner, Payload, Store};
 use tracing::info;
 
@@ -31,6 +31,12 @@ fn owner(id: NodeId) -> Owner {
 pub(crate) fn layout(dir: &Path, id: u64) -> (PathBuf, PathBuf, Owner) {
     let file = dir.join(format!("node-{id}.redb"));
     (file.with_extension("store"), file, owner(NodeId::new(id)))
+}
+
+/// Returns whether this directory has a store of node `id`, which can be empty.
+pub(crate) fn exists(dir: &Path, id: u64) -> bool {
+    let (log, file, _) = layout(dir, id);
+    log.is_dir() || file.exists()
 }
 
 /// Opens the store at `path`, or creates it if the file does not exist.
@@ -61,6 +67,29 @@ pub fn open(
     }
     let (store, stored) = LogStore::open(&log, owner(id), syncs)?;
     Ok((Box::new(store), stored))
+}
+
+/// Makes these voters the first entry in the store of node `id`, which need not exist. Returns `false` if its log is not empty.
+///
+/// `Replica::create_cluster` would also store an election, and the node would report its first start as a restart.
+pub(crate) fn create_cluster(
+    dir: &Path,
+    id: u64,
+    voters: impl Iterator<Item = u64>,
+) -> Result<bool, StoreError> {
+    let (log, file, owner) = layout(dir, id);
+    drop(open(&file, owner.id, true)?);
+    let (mut store, stored) = LogStore::open(&log, owner, true)?;
+    if stored.last_position() != LogPosition::ZERO {
+        return Ok(false);
+    }
+    let mut config = ClusterConfig::new();
+    config.voters.extend(voters.map(NodeId::new));
+    let entries = LogEntries::from_iter(LogPosition::ZERO, [LogEntry::ClusterConfig(config)]);
+    let mut row = Vec::new();
+    codec::encode_entries(&entries, &mut row).expect("a Vec has room");
+    store.copy([(entries.last_position().index.get(), row)], None)?;
+    Ok(true)
 }
 
 fn is_marker(file: &mut File) -> Result<bool, StoreError> {

@@ -28,7 +28,10 @@ impl Program for Kv {
     fn start(&self, nodes: &mut Nodes, id: u64) {
         let mut command = kv::serve(BINARY, id, &nodes.proxy_addresses(), nodes.processes.dir());
         command.args(["--listen", &nodes.address(id), "--snapshot-after", "300"]);
-        command.args((id == 1).then_some("--create-cluster=1,2,3"));
+        if id == 1 {
+            let voters = [1, 2, 3].map(|id| (id, nodes.address(id))).into();
+            kv::init(BINARY, id, &voters, nodes.processes.dir());
+        }
         nodes.processes.start(id, &mut command);
     }
 

@@ -172,7 +172,9 @@ impl Trio {
                 "--snapshot-after=300",
                 &format!("--witness={WITNESS}={witness}"),
             ]);
-            command.args((id == 1).then_some("--create-cluster=1,2"));
+            if id == 1 {
+                kv::init(BINARY, id, &self.servers(), dir);
+            }
         }
         self.nodes.processes.start(id, &mut command);
     }

@@ -1,4 +1,4 @@
-//! The cases of `tests/bootstrap.txt`, against a server with `--create-cluster`.
+//! The cases of `tests/bootstrap.txt`, against a server after `init`.
 
 use raftbare_kit::bootstrap::{Case, Outcome, Peers};
 use raftbare_kit::wait;
@@ -8,7 +8,7 @@ use tokio::runtime::Runtime;
 use crate::harness::{LISTED, Nodes};
 
 #[test]
-fn a_server_with_create_cluster_decides_as_the_table_says() {
+fn a_server_after_init_decides_as_the_table_says() {
     // The peers run on this runtime's threads, because the harness blocks.
     let runtime = Runtime::new().unwrap();
     for case in Case::all("kv") {
@@ -18,14 +18,16 @@ fn a_server_with_create_cluster_decides_as_the_table_says() {
         let address = &peers.addresses[&id];
         if case.has_data {
             nodes.addresses = [(id, address.clone())].into();
-            nodes.start(id, &["--create-cluster", &id.to_string()]);
+            nodes.bootstrap(id, &[id], &[]);
             nodes[id].wait_for_log(LISTED);
             nodes.run(&["put", "color", "red"]);
             nodes.stop(id);
         }
         nodes.addresses = peers.addresses.clone();
-        let ids = Vec::from_iter(case.initial_cluster().iter().map(u64::to_string));
-        nodes.start(id, &["--create-cluster", &ids.join(",")]);
+        let dir = nodes.dir.to_str().unwrap();
+        let output = nodes.run(&["init", "--id", &id.to_string(), "--dir", dir]);
+        let has_bootstrapped = output.contains("has a new cluster");
+        nodes.start(id, &[]);
         if case.outcome == Outcome::Refuse {
             let (code, error) = nodes.exit_of(id);
             assert_eq!(code, Some(3), "{error}");
@@ -36,7 +38,6 @@ fn a_server_with_create_cluster_decides_as_the_table_says() {
             let voters = runtime.block_on(status(address)).ok()?.voters;
             (!voters.is_empty()).then_some(voters)
         });
-        let has_bootstrapped = nodes.stop(id).contains("the store is empty: bootstrapping");
         assert_eq!(has_bootstrapped, case.outcome == Outcome::Bootstrap);
         match has_bootstrapped {
             true => assert_eq!(voters, case.initial_cluster()),

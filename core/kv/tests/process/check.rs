@@ -17,7 +17,7 @@ fn check(path: &Path) -> (Option<i32>, String) {
 fn recorded_cluster() -> Nodes {
     let mut nodes = Nodes::stopped(3);
     let options = ["--record", "--no-sync", "--snapshot-after", "2"];
-    nodes.start(1, &[&options[..], &["--create-cluster", "1,2"]].concat());
+    nodes.bootstrap(1, &[1, 2], &options);
     nodes.start(2, &options);
     nodes.start(3, &options);
     for value in ["red", "green", "blue"] {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use raftbare_kit::process::Signal;
-use raftbare_kit::{Processes, kv, wait};
+use raftbare_kit::{Processes, kv, ports, wait};
 
 use crate::{KV, errors, kv, said};
 
@@ -43,14 +43,14 @@ impl Nodes {
     /// As [`stopped`](Self::stopped), but server 1 bootstraps a cluster alone.
     pub(crate) fn new(count: u64) -> Self {
         let mut nodes = Self::stopped(count);
-        nodes.start(1, &["--create-cluster", "1"]);
+        nodes.bootstrap(1, &[1], &[]);
         nodes
     }
 
     /// Starts servers 1 and 2 as a cluster, each with these arguments. Server 3 has an address.
     pub(crate) fn pair(arguments: [&[&str]; 2]) -> Self {
         let mut nodes = Self::stopped(3);
-        nodes.start(1, &[arguments[0], &["--create-cluster", "1,2"]].concat());
+        nodes.bootstrap(1, &[1, 2], arguments[0]);
         nodes.start(2, arguments[1]);
         nodes
     }
@@ -69,6 +69,19 @@ impl Nodes {
             nodes.until(&["transfer", &id.to_string()], &format!("node {id} leads"));
         }
         nodes
+    }
+
+    /// Creates a cluster of these voters at node `id`, unless that node has a store.
+    pub(crate) fn init(&self, id: u64, voters: &[u64]) {
+        // No peer answers at these addresses, so a test can also make the mistakes that `init` would notice.
+        let voters = voters.iter().map(|voter| (*voter, ports::address()));
+        kv::init(KV, id, &voters.collect(), &self.dir);
+    }
+
+    /// Calls [`init`](Self::init), and starts that node.
+    pub(crate) fn bootstrap(&mut self, id: u64, voters: &[u64], arguments: &[&str]) {
+        self.init(id, voters);
+        self.start(id, arguments);
     }
 
     pub(crate) fn start(&mut self, id: u64, arguments: &[&str]) {

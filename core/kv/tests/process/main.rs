@@ -243,7 +243,6 @@ fn pasted_lists_are_read() {
             "\u{201c}2=127.0.0.1:7002\u{ff0c}3=127.0.0.1:7003\u{201d}",
         ],
         &["--peers", "2=127.0.0.1:7002,", "3=127.0.0.1:7003"],
-        &["--peers", "2=127.0.0.1:7002", "--create-cluster", "1, 2"],
     ] {
         let (code, error) = said(&kv(&[&["serve", "--id", "1"], list].concat()));
         let is_read = error.contains("--peers has no address for node 1");

@@ -27,13 +27,12 @@ fn a_node_serves_stops_and_comes_back() {
     let error = nodes.refused(&["put", "color", &long]);
     assert_eq!(error, "error: the command is longer than 32768 bytes");
 
-    assert!(nodes.stop(1).contains("bootstrapping a cluster"));
-    nodes.start(1, &["--create-cluster", "1"]);
+    nodes.stop(1);
+    nodes.start(1, &[]);
     assert_eq!(nodes.client(&["get", "color"]).1, "blue");
     nodes.run(&["delete", "color"]);
     let error = nodes.refused(&["get", "color"]);
     assert_eq!(error, "error: there is no key \"color\"");
-    assert!(!nodes.stop(1).contains("bootstrapping a cluster"));
 }
 
 /// Clients reach the node where it listens, though `--peers` names another address.
@@ -42,7 +41,7 @@ fn a_node_serves_stops_and_comes_back() {
 fn a_node_listens_where_it_is_told_to() {
     let (mut nodes, address) = (Nodes::stopped(0), ports::address());
     nodes.addresses = [(1, address.replace("127.0.0.1", "127.0.0.2"))].into();
-    nodes.start(1, &["--create-cluster", "1", "--listen", &address]);
+    nodes.bootstrap(1, &[1], &["--listen", &address]);
     nodes.addresses = [(1, address.clone())].into();
     nodes.run(&["put", "color", "red"]);
     assert!(nodes.stop(1).contains(&format!("address={address}")));
@@ -113,12 +112,12 @@ fn no_transfer_begins_to_a_node_that_is_down() {
 fn clients_do_not_lock_nodes_out() {
     use std::io::{Read as _, Write as _};
     let mut nodes = Nodes::stopped(2);
+    nodes.init(1, &[1, 2]);
     let start = |nodes: &mut Nodes, id| {
         let serve = raftbare_kit::kv::serve(KV, id, &nodes.addresses, &nodes.dir);
         let mut command = Command::new("sh");
         command.args(["-c", "ulimit -n 300 && exec \"$0\" \"$@\"", KV]);
         command.args(serve.get_args());
-        command.args((id == 1).then_some("--create-cluster=1,2"));
         raftbare_kit::Processes::start(nodes, id, &mut command);
     };
     (1..=2).for_each(|id| start(&mut nodes, id));
@@ -153,7 +152,7 @@ fn clients_do_not_lock_nodes_out() {
 fn an_unknown_node_logs_that_it_must_be_added() {
     let (nodes, mut stranger) = (Nodes::new(1), Nodes::stopped(0));
     stranger.addresses = [(1, nodes.addresses[&1].clone()), (9, ports::address())].into();
-    stranger.start(9, &["--create-cluster", "1,9"]);
+    stranger.bootstrap(9, &[1, 9], &[]);
     stranger[9].wait_for_log("knows of no node 9");
     let log = stranger[9].log();
     let told = log.lines().find(|line| line.contains("knows of no node 9"));
@@ -252,6 +251,6 @@ fn a_node_takes_no_messages_for_another_one() {
     let (nodes, mut mixed_up) = (Nodes::new(1), Nodes::stopped(0));
     // Node 2 looks for node 3 at the address of node 1.
     mixed_up.addresses = [(2, ports::address()), (3, nodes.addresses[&1].clone())].into();
-    mixed_up.start(2, &["--create-cluster", "2,3"]);
+    mixed_up.bootstrap(2, &[2, 3], &[]);
     mixed_up[2].wait_for_log("this is node 1, not node 3");
 }

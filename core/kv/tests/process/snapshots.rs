@@ -22,8 +22,7 @@ fn value() -> String {
 /// Starts a lone server without a snapshot, whose state is too large to be encoded in memory.
 fn filled(arguments: &[&str]) -> Nodes {
     let mut nodes = Nodes::stopped(1);
-    let usual = ["--create-cluster=1", "--snapshot-after=100"];
-    nodes.start(1, &[&usual, arguments].concat());
+    nodes.bootstrap(1, &[1], &[&["--snapshot-after=100"], arguments].concat());
     for key in 0..KEYS {
         nodes.run(&["put", &key.to_string(), &value()]);
     }

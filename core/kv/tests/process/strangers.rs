@@ -39,7 +39,8 @@ fn two() -> (Nodes, Nodes, String) {
 #[test]
 fn a_node_of_another_cluster_is_not_added_and_both_keep_their_writes() {
     let (first, mut other, mut both) = (first_alone(), Nodes::stopped(0), Nodes::stopped(0));
-    start_second(&mut other, &first, &["--create-cluster", "2"]);
+    other.init(2, &[2]);
+    start_second(&mut other, &first, &[]);
     both.addresses = other.addresses.clone();
     other.addresses.remove(&1);
     other.run(&["put", "color", "blue"]);
@@ -58,8 +59,8 @@ fn a_node_of_another_cluster_is_not_added_and_both_keep_their_writes() {
 #[test]
 fn status_tells_clusters_apart_that_have_no_identity() {
     let mut nodes = Nodes::stopped(3);
-    nodes.start(1, &["--create-cluster", "1"]);
-    nodes.start(2, &["--create-cluster", "2,3"]);
+    nodes.bootstrap(1, &[1], &[]);
+    nodes.bootstrap(2, &[2, 3], &[]);
     nodes.until(&["status"], "different clusters, of the nodes [1] and [2]");
 }
 
@@ -67,10 +68,10 @@ fn status_tells_clusters_apart_that_have_no_identity() {
 fn two_nodes_that_each_create_a_cluster_do_not_share_a_third() {
     // The fourth initial voter never comes, so the first cluster gets no identity.
     let mut nodes = Nodes::stopped(4);
-    nodes.start(1, &["--create-cluster", "1,3,4"]);
+    nodes.bootstrap(1, &[1, 3, 4], &[]);
     nodes.start(3, &[]);
     nodes.run(&["put", "color", "red"]);
-    nodes.start(2, &["--create-cluster", "2,3"]);
+    nodes.bootstrap(2, &[2, 3], &[]);
     nodes[2].wait_for_log("node 2 belongs to another cluster than node 3");
     assert_eq!(nodes.client(&["get", "color"]).1, "red");
 }
@@ -93,18 +94,35 @@ fn the_first_node_without_its_volume_does_not_create_a_second_cluster() {
     let (mut first, second, _) = two();
     first.stop(1);
     let volume = first.dir.clone();
-    // Node 1 refuses node 2 if its `--peers` does not name it.
-    for addresses in [first.addresses.clone(), second.addresses.clone()] {
-        first.addresses = addresses;
-        first.replace_dir();
-        first.start(1, &["--create-cluster", "1"]);
-        let (code, error) = first.exit_of(1);
-        let is_explained = error.contains("volume is probably missing");
-        assert!(code == Some(3) && is_explained, "{code:?}: {error}");
-    }
+    first.addresses = second.addresses.clone();
+    first.replace_dir();
+    first.start(1, &["--create-cluster", "1"]);
+    let (code, error) = first.exit_of(1);
+    assert!(
+        code == Some(2) && error.contains("`raftbare-kv init`"),
+        "{code:?}: {error}"
+    );
+    let error = first.refused(&["init", "--id=1", "--dir", first.dir.to_str().unwrap()]);
+    assert!(error.contains("has a cluster already"), "{error}");
+    assert_eq!(first.dir.read_dir().unwrap().count(), 0);
+
     first.dir = volume;
+    let output = first.run(&["init", "--id=1", "--dir", first.dir.to_str().unwrap()]);
+    assert!(output.contains("nothing has changed"), "{output}");
     first.start(1, &["--create-cluster", "1"]);
     assert_eq!(first.client(&["get", "color"]).1, "red");
+}
+
+#[test]
+fn a_node_that_has_waited_for_a_cluster_can_create_it() {
+    let mut nodes = Nodes::stopped(2);
+    nodes.start(1, &[]);
+    nodes.start(2, &[]);
+    nodes[1].wait_for_log("`raftbare-kv init`");
+    nodes.stop(1);
+    nodes.run(&["init", "--id=1", "--dir", nodes.dir.to_str().unwrap()]);
+    nodes.start(1, &[]);
+    nodes.run(&["put", "color", "red"]);
 }
 
 #[test]
@@ -152,7 +170,7 @@ fn a_node_that_was_away_accepts_a_new_member_but_no_node_of_another_cluster() {
     // This cluster expects its own node 3 at the same address, and also has a node 4.
     let mut other = Nodes::stopped(5);
     other.addresses.insert(3, old_addresses[&3].clone());
-    other.start(4, &["--create-cluster", "3,4,5"]);
+    other.bootstrap(4, &[3, 4, 5], &[]);
     other.start(3, &[]);
     other.start(5, &[]);
     wait::blocking("the other cluster gets an ID", || {

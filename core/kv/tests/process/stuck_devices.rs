@@ -46,7 +46,8 @@ impl Site {
             command.arg(format!("--witness=3={path}")).env("PORT", path);
             command.env("LD_PRELOAD", &shim).env("GATES", gates);
             if id == 1 {
-                command.arg("--create-cluster=1,2").env("HARDWARE", "1");
+                nodes.init(1, &[1, 2]);
+                command.env("HARDWARE", "1");
             }
             Processes::start(&mut nodes, id, &mut command);
             port

@@ -170,10 +170,6 @@ fn wrong_options_for_a_witness_are_named_before_a_store_is_made() {
         ("--witness COM3", "is not ID=PLACE"),
         ("--witness 3=ttyACM0", "give a device"),
         ("--witness 1=./line", "has the node ID of a server"),
-        (
-            "--witness 3=./line --create-cluster 1,3",
-            "leave it out of --create-cluster",
-        ),
     ] {
         let arguments: Vec<_> = serve.into_iter().chain(arguments.split(' ')).collect();
         let (code, error) = said(&kv(&arguments));

@@ -56,7 +56,7 @@ impl Servers {
             let mut command = Command::new(program);
             match kind {
                 Kind::Etcd => etcd_arguments(&mut command, node, addresses, for_nodes),
-                Kind::Raftbare => raftbare_arguments(&mut command, node, addresses),
+                Kind::Raftbare => raftbare_arguments(&mut command, node, addresses, &directory)?,
                 Kind::Locks => _ = command.arg((node + 1).to_string()),
             }
             fs::create_dir_all(&directory)?;
@@ -130,14 +130,30 @@ impl Servers {
     }
 }
 
-fn raftbare_arguments(command: &mut Command, node: usize, addresses: &[String]) {
+fn raftbare_arguments(
+    command: &mut Command,
+    node: usize,
+    addresses: &[String],
+    directory: &Path,
+) -> Result<()> {
     let peers = (1..).zip(addresses).map(|(id, at)| format!("{id}={at}"));
     let peers = peers.collect::<Vec<_>>().join(",");
     command.args(["serve", "--log", "warn", "--id", &(node + 1).to_string()]);
     command.args(["--peers", &peers]);
     if node == 0 {
-        command.args(["--create-cluster", "1,2,3"]);
+        let mut init = std::process::Command::new(command.as_std().get_program());
+        init.args(["init", "--id", "1", "--peers", &peers, "--dir"]);
+        // The binary of an older commit has no `init`.
+        if !init
+            .arg(directory.join("raftbare-kv-data"))
+            .output()?
+            .status
+            .success()
+        {
+            command.args(["--create-cluster", "1,2,3"]);
+        }
     }
+    Ok(())
 }
 
 fn etcd_arguments(command: &mut Command, node: usize, addresses: &[String], for_nodes: &[String]) {

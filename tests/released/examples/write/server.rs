@@ -24,7 +24,7 @@ pub(crate) async fn write(programs: &Programs, directory: &Path) -> Result<()> {
 /// A single voter with three clients, stopped by a signal.
 async fn alone(programs: &Programs, to: &Path) -> Result<()> {
     let mut nodes = Nodes::new(programs, 1, &[]);
-    nodes.start(1, &["--create-cluster", "1"]);
+    nodes.bootstrap(&[1]);
     let [mut one, mut two, mut three] = [nodes.client(), nodes.client(), nodes.client()];
     one.write(put("color", "red")).await?;
     nodes.wait_for_membership().await?;
@@ -42,7 +42,7 @@ async fn alone(programs: &Programs, to: &Path) -> Result<()> {
 /// A single voter that was killed while eight clients were writing.
 async fn alone_under_load(programs: &Programs, to: &Path) -> Result<()> {
     let mut nodes = Nodes::new(programs, 1, &["--snapshot-after", "60"]);
-    nodes.start(1, &["--create-cluster", "1"]);
+    nodes.bootstrap(&[1]);
     nodes.wait_for_membership().await?;
     nodes.kill_under_load(1).await?;
     nodes.save_fixture(1, to, "alone-killed")
@@ -51,7 +51,7 @@ async fn alone_under_load(programs: &Programs, to: &Path) -> Result<()> {
 /// A cluster of three voters, with membership changes and snapshots of more than one chunk.
 async fn members(programs: &Programs, to: &Path) -> Result<()> {
     let mut nodes = Nodes::new(programs, 5, &["--snapshot-after", "40"]);
-    nodes.start(1, &["--create-cluster", "1,2,3"]);
+    nodes.bootstrap(&[1, 2, 3]);
     nodes.start(2, &[]);
     nodes.start(3, &[]);
     let mut client = nodes.client();
@@ -97,7 +97,7 @@ pub(crate) async fn record(programs: &Programs, directory: &Path) -> Result<()> 
     for id in [3, 2] {
         nodes.start(id, &[]);
     }
-    nodes.start(1, &["--create-cluster", "1,2,3"]);
+    nodes.bootstrap(&[1, 2, 3]);
     let mut client = nodes.client();
     client.write(put("color", "red")).await?;
     nodes.processes[1].kill();
@@ -127,7 +127,15 @@ impl<'a> Nodes<'a> {
         }
     }
 
-    fn start(&mut self, id: u64, arguments: &[&str]) {
+    /// Starts node 1, with a new cluster of these voters.
+    fn bootstrap(&mut self, voters: &[u64]) {
+        let mut addresses = self.processes.addresses.clone();
+        addresses.retain(|id, _| voters.contains(id));
+        let flags = kv::init(&self.programs.kv, 1, &addresses, self.processes.dir());
+        self.start(1, &flags);
+    }
+
+    fn start(&mut self, id: u64, arguments: &[String]) {
         let addresses = &self.processes.addresses;
         let dir = self.processes.dir();
         let mut serve = kv::serve(&self.programs.kv, id, addresses, dir);

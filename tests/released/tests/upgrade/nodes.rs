@@ -76,11 +76,15 @@ impl Nodes {
 
     pub(crate) fn start_node(&mut self, id: u64, version: Version) {
         let addresses = &self.processes.addresses;
-        let voters: Vec<_> = addresses.keys().map(u64::to_string).collect();
         let mut command = kv::serve(version.program("KV"), id, addresses, self.processes.dir());
         command.args(["--snapshot-after", "100"]);
         if id == 1 {
-            command.args(["--create-cluster", &voters.join(",")]);
+            command.args(kv::init(
+                version.program("KV"),
+                id,
+                addresses,
+                self.processes.dir(),
+            ));
         }
         if version == Version::Released {
             command.args(self.released_flags);

@@ -1,0 +1,46 @@
+//! `init`: creates a cluster in the store of one stopped node.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use raftbare::LogPosition;
+
+use crate::client::status;
+use crate::server::{open_store, own_address};
+use crate::util::failure::Failure;
+use crate::v1::store;
+
+/// Makes the store of node `id` the first of a new cluster, whose voters are `peers`. Returns `false` if that store has data.
+///
+/// Fails if another peer answers as the member of a cluster, as when a setup script runs again on a replaced machine.
+pub(crate) async fn run(
+    id: u64,
+    peers: &BTreeMap<u64, String>,
+    dir: &Path,
+) -> Result<bool, Failure> {
+    own_address(id, peers)?;
+    if has_data(id, dir)? {
+        return Ok(false);
+    }
+    for (other, address) in peers.iter().filter(|(other, _)| **other != id) {
+        if status(address)
+            .await
+            .is_ok_and(|status| !status.voters.is_empty())
+        {
+            return Err(Failure::failed(format!(
+                "node {other} at {address} has a cluster already, so this would create a second one: mount the volume of node \
+                 {id}, or start it under a node ID that was never used, and run `add-node`"
+            )));
+        }
+    }
+    // This creates the data directory, and says what is wrong with an unusable one.
+    drop(open_store(id, dir, true)?);
+    store::create_cluster(dir, id, peers.keys().copied()).map_err(|error| {
+        let message = format!("cannot create a cluster in {}: {error}", dir.display());
+        Failure::new(Failure::STORE, message)
+    })
+}
+
+fn has_data(id: u64, dir: &Path) -> Result<bool, Failure> {
+    Ok(store::exists(dir, id) && open_store(id, dir, true)?.1.last_position() != LogPosition::ZERO)
+}
