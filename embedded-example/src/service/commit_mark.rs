@@ -6,14 +6,6 @@
 //! The check of a new [image](super::images) misses the entries after the mark, and a snapshot hides the mark. So a board with an
 //! image ID writes more marks while it is busy.
 
-use core::mem::take;
-
-use raftbare_service::StateMachine;
-
-use super::event_loop::EventLoop;
-use super::images;
-use crate::board::Board;
-use crate::link::Network;
 use crate::store::Metadata;
 
 /// The shortest time between two writes.
@@ -48,7 +40,7 @@ impl CommitMark {
     }
 
     /// Returns whether it is time to raise the mark to `index`, and then counts that write.
-    fn take_turn(&mut self, index: u64, has_leader: bool, now_ms: u64) -> bool {
+    pub(super) fn take_turn(&mut self, index: u64, has_leader: bool, now_ms: u64) -> bool {
         let has_budget = self.penalty_end_ms < now_ms + BURST * PERIOD_MS;
         let is_due = index > self.metadata.commit_index
             && now_ms >= self.written_ms + GAP_MS
@@ -63,40 +55,8 @@ impl CommitMark {
     }
 
     /// Returns whether the stored sum is too old for the check of a new image. Its renewal takes nothing from the budget.
-    fn has_old_sum(&self, index: u64, snapshot_index: u64) -> bool {
+    pub(super) fn has_old_sum(&self, index: u64, snapshot_index: u64) -> bool {
         let marked = self.metadata.commit_index;
         index >= marked + MAX_LAG || (marked..index).contains(&snapshot_index)
-    }
-}
-
-impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
-    /// Returns the metadata to store now, if any.
-    pub(super) fn due_metadata(&mut self, now_ms: u64) -> Option<Metadata> {
-        let replica = self.engine.replica();
-        let has_leader = replica.node().leader_id().is_some();
-        let has_sum = self.has_sum();
-        // Unlike the node's commit index, these cover only entries that are in this flash: the driver's storage is
-        // asynchronous, so a snapshot counts only once it is stored.
-        let index = match has_sum {
-            true => self.engine.applied(),
-            false => replica.delivered_index().get(),
-        };
-        let unsaved = self.gate.unsaved();
-        let mark = &mut self.commit_mark;
-        let is_raised = unsaved.is_none()
-            && (mark.take_turn(index, has_leader, now_ms)
-                || (has_sum && mark.has_old_sum(index, images::snapshot_index(replica))));
-        if !(take(&mut mark.is_outdated) || is_raised || unsaved.is_some()) {
-            return None;
-        }
-        mark.metadata.identity = unsaved.unwrap_or(self.gate.identity());
-        if is_raised {
-            mark.metadata.commit_index = index;
-            if self.io.board.image_id().is_some() {
-                let state = has_sum.then(|| self.engine.replicated());
-                images::renew_sum::<M, B>(&mut mark.metadata, state);
-            }
-        }
-        Some(mark.metadata)
     }
 }

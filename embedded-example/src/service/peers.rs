@@ -28,10 +28,11 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
         }
         let node = self.engine.replica().node();
         let received = self.gate.receive(Some(node), from, payload);
-        if let Received::Announced(_, _, state) = received {
-            self.compare_state(from, state);
+        if let Received::Announced(_, _, state) = received
+            && self.io.board.image_id().is_some()
+        {
+            self.divergence.compare(from, self.gate.state, state);
         }
-        let node = self.engine.replica().node();
         match received {
             Received::Announced(_, Subject::Removed { generation }, _) => {
                 self.on_removed(generation);

@@ -22,7 +22,10 @@ pub(super) type Names = &'static [&'static str];
 pub(super) fn names<'a, T: Deserialize<'a>>(config: &Config) -> Names {
     let probe = |past_last| {
         let mut names = None;
-        let _ = T::deserialize(Probe(past_last, &mut names));
+        let _ = T::deserialize(Probe {
+            past_last,
+            names: &mut names,
+        });
         names
     };
     // Aliases are in serde's list too, which is then longer than the enum.
@@ -65,7 +68,10 @@ fn has_data(replica: &Replica<Payload>) -> bool {
 }
 
 /// Receives the names that serde's derive passes to a deserializer, if the enum has a variant this far past the last name.
-struct Probe<'a>(u32, &'a mut Option<Names>);
+struct Probe<'a> {
+    past_last: u32,
+    names: &'a mut Option<Names>,
+}
 
 impl<'de> Deserializer<'de> for Probe<'_> {
     type Error = Ended;
@@ -80,9 +86,9 @@ impl<'de> Deserializer<'de> for Probe<'_> {
         names: Names,
         visitor: V,
     ) -> Result<V::Value, Ended> {
-        let position = U32Deserializer::new((names.len() as u32 + self.0).wrapping_sub(1));
+        let position = U32Deserializer::new((names.len() as u32 + self.past_last).wrapping_sub(1));
         if !matches!(visitor.visit_enum(position), Err(Ended::WithoutVariant)) {
-            *self.1 = Some(names);
+            *self.names = Some(names);
         }
         Err(Ended::Otherwise)
     }
