@@ -25,7 +25,7 @@ fn rebuild(dir: &Path, byte: &str) -> PathBuf {
 
 /// Changes the hashes of the state in a record, as if the previous executable had had another `apply`.
 fn record_another_state(path: &Path) {
-    type Head = (u64, u64, u32, u64, [u64; 3], u64, Option<u64>);
+    type Head = (u64, u64, u32, [u64; 3], [u64; 3], u64, Option<u64>);
     let bytes = fs::read(path).unwrap();
     let (head, state): (Head, Option<(u32, u64)>) = postcard::from_bytes(&bytes).unwrap();
     let (state_checksum, digest) = state.unwrap();

@@ -79,8 +79,8 @@ impl Coverage {
                 .any(|it| it.eq_ignore_ascii_case(&kind.replace('_', "")))
         });
         missing.retain(|it| !ON_REAL_NODES.contains(&it.as_str()));
-        // This remedy follows a planned removal, and no fault. The server's tests of normal operation have it.
-        missing.retain(|it| it != "unlist");
+        // These remedies follow a planned removal or a first start, and no fault. The server's tests of normal operation have them.
+        missing.retain(|kind| kind != "unlist" && kind != "init");
         assert!(missing.is_empty(), "no seed follows {missing:?}");
         for check in [
             Check::TwoClusters,
