@@ -155,8 +155,17 @@ async fn start(
     }
     let (service, node) = custom.start(builder).await?;
     let shared = handshake.clone();
-    node.visit(move |inside| shared.initial_voters.read(&inside))
-        .await;
+    let witness = options.witness.as_ref().map(|(id, _)| *id);
+    let misnamed = node.visit(move |inside| {
+        shared.initial_voters.read(&inside);
+        witness.filter(|&id| bootstrap::is_voter_of_new_cluster(&inside, id))
+    });
+    if let Some(Some(id)) = misnamed.await {
+        service.shutdown().await?;
+        return Err(Failure::usage(format!(
+            "`init` has made witness {id} a server: run it again for an empty --data-dir, without the witness in --peers"
+        )));
+    }
     let frontend = Arc::new(Frontend::new(node, handshake, options.witness.clone()));
     for listener in listeners {
         let shared = frontend.clone();

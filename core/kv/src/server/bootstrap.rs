@@ -35,8 +35,9 @@ impl InitialVoters {
         let node = inside.engine.replica().node();
         if node.config().voters.is_empty() {
             info!(
-                "this node has no data, and waits for a cluster to add it. To create a new cluster, stop one node, run \
-                 `raftbare-kv init` with its --id, --peers and --data-dir, and start it again"
+                "this node has no data, and waits for a cluster to add it. If it has had data, its volume is missing, or \
+                 --data-dir or the working directory is wrong. Only if these nodes have never had any data, stop one of them, \
+                 run `raftbare-kv init` with its --id, --peers and --data-dir, and start it again"
             );
         }
         let log = node.log();
@@ -65,6 +66,12 @@ impl InitialVoters {
             _ => Ok(()),
         }
     }
+}
+
+/// Returns whether the log has only the entry of `init`, and that entry names this voter.
+pub(crate) fn is_voter_of_new_cluster<M: StateMachine>(inside: &Inside<'_, M>, id: u64) -> bool {
+    let node = inside.engine.replica().node();
+    node.log().last_position().index.get() == 1 && node.config().voters.contains(&NodeId::new(id))
 }
 
 /// Registers members in the replicated membership while this node is the leader. Returns once all are registered.

@@ -12,7 +12,7 @@ use crate::v1::store;
 
 /// Makes the store of node `id` the first of a new cluster, whose voters are `peers`. Returns `false` if that store has data.
 ///
-/// Fails if another peer answers as the member of a cluster, as when a setup script runs again on a replaced machine.
+/// Fails if a peer answers as the member of a cluster, as when a setup script runs again on a replaced machine.
 pub(crate) async fn run(
     id: u64,
     peers: &BTreeMap<u64, String>,
@@ -22,14 +22,15 @@ pub(crate) async fn run(
     if has_data(id, dir)? {
         return Ok(false);
     }
-    for (other, address) in peers.iter().filter(|(other, _)| **other != id) {
+    for (other, address) in peers {
         if status(address)
             .await
             .is_ok_and(|status| !status.voters.is_empty())
         {
             return Err(Failure::failed(format!(
-                "node {other} at {address} has a cluster already, so this would create a second one: mount the volume of node \
-                 {id}, or start it under a node ID that was never used, and run `add-node`"
+                "node {other} at {address} has a cluster already, so this would create a second one. If node {id} has never \
+                 run, start it with `serve` alone. Otherwise, mount its volume or correct --data-dir, or start it under a node \
+                 ID that was never used, and run `add-node`"
             )));
         }
     }

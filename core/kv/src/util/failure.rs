@@ -72,7 +72,7 @@ impl std::error::Error for Failure {}
 /// Describes a problem, with a remedy in terms of this binary's subcommands.
 pub(crate) fn explain(problem: Problem) -> String {
     match problem {
-        Problem::NotJoined => "this node is not a member of a cluster: it waits for `add-node`, or for the node at which `raftbare-kv init` has created a new cluster".into(),
+        Problem::NotJoined => "this node is not a member of a cluster: it waits for `add-node`, or for the node at which `raftbare-kv init` has created a new cluster. If it has had data, check its volume and --data-dir".into(),
         Problem::WitnessAhead { node } => format!("this node lacks log entries that node {node} has committed with the witness, so the cluster waits: start node {node}. If it is lost, `recover` gives up any writes among them"),
         Problem::Troubled { .. } => raftbare_server::Finding::of(problem).to_string(),
         other => other.to_string(),

@@ -114,11 +114,33 @@ fn the_first_node_without_its_volume_does_not_create_a_second_cluster() {
 }
 
 #[test]
+fn init_for_another_directory_of_a_running_node_is_refused() {
+    let nodes = Nodes::new(1);
+    nodes.run(&["put", "color", "red"]);
+    let other = nodes.dir.join("other");
+    let error = nodes.refused(&["init", "--id=1", "--dir", other.to_str().unwrap()]);
+    assert!(error.contains("has a cluster already"), "{error}");
+}
+
+#[test]
+fn a_witness_that_init_has_made_a_server_is_refused() {
+    let mut nodes = Nodes::stopped(3);
+    nodes.init(1, &[1, 2, 3]);
+    let witness = nodes.peer(3);
+    nodes.start(1, &["--witness", &witness]);
+    let (code, error) = nodes.exit_of(1);
+    assert!(
+        code == Some(2) && error.contains("witness 3 a server"),
+        "{code:?}: {error}"
+    );
+}
+
+#[test]
 fn a_node_that_has_waited_for_a_cluster_can_create_it() {
     let mut nodes = Nodes::stopped(2);
     nodes.start(1, &[]);
     nodes.start(2, &[]);
-    nodes[1].wait_for_log("`raftbare-kv init`");
+    nodes[1].wait_for_log("If it has had data, its volume is missing");
     nodes.stop(1);
     nodes.run(&["init", "--id=1", "--dir", nodes.dir.to_str().unwrap()]);
     nodes.start(1, &[]);

@@ -38,6 +38,7 @@ use crate::{Stop, StopKind};
 /// restore("counter.backup", 1, "counter-data")?;
 /// let counter = Service::<Counter>::builder(1, "counter-data")
 ///     .first_nodes([(1, "alpha:7100")])
+///     .trusted_network(true)
 ///     .start()
 ///     .await?;
 /// # Ok(())

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
 
-use super::output::{Failure, Outcome, print};
+use super::key_value;
+use super::output::{Failure, Outcome, print, spinner};
 use super::status::findings;
 use super::target::Target;
 use crate::admin::protocol::{MemberReport, NodeReport, REPORT_TIMEOUT, Request, State};
@@ -27,13 +28,17 @@ pub struct Init {
 impl Init {
     pub(super) async fn run(self, service: &str) -> Outcome {
         let patience = Duration::from_secs(self.timeout.into());
-        match timeout(patience, self.order(service)).await {
-            Ok(result) => result,
+        let progress = spinner("waiting until all peers answer, and have no data");
+        let ordered = timeout(patience, self.order(service)).await;
+        drop(progress);
+        match ordered {
+            Ok(result) => result.map(print),
             Err(_) => Err(self.explain(service).await?),
         }
     }
 
-    async fn order(&self, service: &str) -> Outcome {
+    /// Returns the text for the operator.
+    async fn order(&self, service: &str) -> Outcome<&'static str> {
         let mut was_empty = false;
         loop {
             match self.target.connect(service).await {
@@ -47,16 +52,20 @@ impl Init {
                         )));
                     }
                 }
+                Ok(session) if session.node.service == key_value::NAME => {
+                    return Err(Failure::usage(
+                        "the key-value server has its own command: see `raftbare-kv init --help`"
+                            .into(),
+                    ));
+                }
                 Ok(_) if !was_empty => {
-                    print("This node has a store already. Nothing has changed.");
-                    return Ok(());
+                    return Ok("This node has a store already. Nothing has changed.");
                 }
                 // Until its first election, a bootstrap can still be abandoned, and then needs the permission again.
                 Ok(mut session) => {
                     let report = session.request::<NodeReport>(Request::Node, REPORT_TIMEOUT);
                     if report.await.is_ok_and(|report| report.state == State::Ok) {
-                        print("This node is a member of a cluster that serves.");
-                        return Ok(());
+                        return Ok("This node is a member of a cluster that serves.");
                     }
                 }
                 Err(failure) if failure.may_be_starting || was_empty => {

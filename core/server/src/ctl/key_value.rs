@@ -32,7 +32,8 @@ pub(super) fn refuse_recovery(path: &Path) -> Outcome {
 pub(super) fn reword(fact: &str) -> String {
     fact.replace(
         "`join` with the address of a member",
-        "`raftbare-kv add-node`. A new cluster needs `raftbare-kv init`, once, at a stopped node",
+        "`raftbare-kv add-node`. If it has had data, check its volume and --data-dir. Only nodes that have never had any data \
+         need `raftbare-kv init`, once, at a stopped node",
     )
 }
 

@@ -25,7 +25,8 @@ impl<M: Queries<Query: Send, Found: Send> + Send> Service<M> {
         self.find(query, true).await
     }
 
-    /// Runs a stale query on this node's local state, which may lack recent writes. This works without a quorum.
+    /// Runs a stale query on this node's local state, which may lack recent writes. This works without a quorum,
+    /// except [after a restart](Self::peek).
     #[doc(alias("query_stale", "stale_read"))]
     pub async fn query_old(&self, query: M::Query) -> Result<M::Found, Error> {
         self.find(query, false).await
