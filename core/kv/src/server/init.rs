@@ -13,6 +13,9 @@ use crate::v1::store;
 /// Makes the store of node `id` the first of a new cluster, whose voters are `peers`. Returns `false` if that store has data.
 ///
 /// Fails if a peer answers as the member of a cluster, as when a setup script runs again on a replaced machine.
+///
+/// A single voter has no peer to ask, although its cluster may have grown since. So its store only gets the order to bootstrap,
+/// and `serve` first waits for the members of an existing cluster to connect.
 pub(crate) async fn run(
     id: u64,
     peers: &BTreeMap<u64, String>,
@@ -36,12 +39,20 @@ pub(crate) async fn run(
     }
     // This creates the data directory, and says what is wrong with an unusable one.
     drop(open_store(id, dir, true)?);
-    store::create_cluster(dir, id, peers.keys().copied()).map_err(|error| {
+    let created = match peers.len() {
+        1 => store::order_bootstrap(dir, id).map(|()| true),
+        _ => store::create_cluster(dir, id, peers.keys().copied()),
+    };
+    created.map_err(|error| {
         let message = format!("cannot create a cluster in {}: {error}", dir.display());
         Failure::new(Failure::STORE, message)
     })
 }
 
 fn has_data(id: u64, dir: &Path) -> Result<bool, Failure> {
-    Ok(store::exists(dir, id) && open_store(id, dir, true)?.1.last_position() != LogPosition::ZERO)
+    if !store::exists(dir, id) {
+        return Ok(false);
+    }
+    let (_, stored) = open_store(id, dir, true)?;
+    Ok(stored.last_position() != LogPosition::ZERO || store::has_bootstrap_order(dir, id))
 }
