@@ -5,6 +5,7 @@ mod client;
 mod cluster;
 mod json_api;
 mod json_fields;
+mod json_floats;
 mod members;
 mod metrics;
 mod probes;
