@@ -24,6 +24,7 @@ const NO_SPACE: &str = "a step of SCHEMA has run out of space or cannot create a
 
 impl Schema {
     /// The schema of a tool that works with any service.
+    #[cfg(feature = "ctl")]
     pub(crate) const UNKNOWN: Self = Self {
         service: "",
         steps: &[],
@@ -45,7 +46,7 @@ impl Schema {
     }
 
     /// Registers the application's functions, collations and tokenizers.
-    pub(crate) fn prepared(self, connection: Connection) -> rusqlite::Result<Connection> {
+    pub(super) fn prepared(self, connection: Connection) -> rusqlite::Result<Connection> {
         functions::register(&connection, self.prepare).map(|()| connection)
     }
 

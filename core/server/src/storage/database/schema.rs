@@ -3,7 +3,7 @@
 use rusqlite::{Connection, Result};
 
 /// The parts of a `Database` that its steps need.
-#[derive(Debug, Clone, Copy)]
+#[derive(Clone, Copy)]
 pub(crate) struct Schema {
     pub(crate) service: &'static str,
     pub(crate) steps: &'static [&'static str],

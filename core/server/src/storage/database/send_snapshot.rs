@@ -15,13 +15,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 
-use tracing::{info, warn};
+use tracing::info;
 
 use super::error::{DatabaseError, Result};
 use super::files::{self, Files};
+use super::purge::purge;
 use super::receive_snapshot::StagedCopy;
 use super::suspension::Suspension;
-use super::vacuum::{self, Prepare};
 use super::wal::{DATABASE, HEADER, WAL, Wal};
 use crate::StopKind;
 use crate::storage::atomic_file::temporary;
@@ -30,6 +30,13 @@ use crate::util::lock::lock;
 
 /// The maximum length of a chunk.
 pub(super) const MAX_CHUNK: usize = 1 << 20;
+
+/// What a backup does with the remains of deleted rows.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum DeletedRows {
+    Keep,
+    Purge,
+}
 
 /// A copy in progress. Checkpoints are suspended from [`begin`](Self::begin) until it is dropped.
 #[derive(Debug)]
@@ -60,9 +67,7 @@ impl SnapshotSender {
     }
 
     /// Writes the copy as a single file, which replaces an existing file only once the copy is complete and verified.
-    ///
-    /// With `purge`, the file has no deleted rows.
-    pub(crate) fn back_up(self, path: &Path, purge: Option<Prepare<'_>>) -> io::Result<()> {
+    pub(crate) fn back_up(self, path: &Path, deleted_rows: DeletedRows) -> io::Result<()> {
         if Files::of(self.wal.path.parent().unwrap_or(Path::new(""))).contains(path) {
             return Err(io::Error::new(
                 io::ErrorKind::InvalidInput,
@@ -78,12 +83,10 @@ impl SnapshotSender {
         let written = self
             .write(staged)
             .and_then(|()| files::verify(&new, || false))
-            .and_then(|()| purge.map_or(Ok(true), |prepare| vacuum::purge(&new, prepare)));
-        let written = written.map(|is_purged| {
-            if !is_purged {
-                warn!("the backup can contain deleted rows, because `prepare` does not register all that its schema needs");
-            }
-        });
+            .and_then(|()| match deleted_rows {
+                DeletedRows::Keep => Ok(()),
+                DeletedRows::Purge => purge(&new),
+            });
         let written = written.map_err(|error| match error {
             DatabaseError::Damaged(what) => io::Error::new(io::ErrorKind::InvalidData, format!(
                 "the copy of this node's database is damaged ({what}), so {} is unchanged: take the backup at another \

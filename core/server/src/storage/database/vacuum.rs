@@ -1,6 +1,6 @@
 //! Rewrites a database without its free pages, in a format that can shrink.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::path::Path;
 
 use rusqlite::Connection;
@@ -8,15 +8,20 @@ use rusqlite::Connection;
 use super::error::{DatabaseError, Result};
 use super::{catalog, files};
 use crate::StopKind;
-use crate::storage::atomic_file::temporary;
 use crate::storage::data_dir;
-use crate::util::free_space;
 
 /// Writes a durable copy with `auto_vacuum = INCREMENTAL`, in which all rows keep their rowids.
+pub(crate) fn copy(from: &Connection, to: &Path) -> Result<()> {
+    write(from, to)?;
+    keep_schema_order(from, &mut files::connect(to)?)?;
+    finish(to)
+}
+
+/// Runs `VACUUM INTO`.
 ///
 /// A plain `VACUUM` would renumber the rows of tables without an index. `VACUUM INTO` does not, but SQLite makes no such
 /// promise, so the result is checked: renumbering changes the range of a table's rowids.
-pub(crate) fn copy(from: &Connection, to: &Path) -> Result<()> {
+pub(super) fn write(from: &Connection, to: &Path) -> Result<()> {
     files::remove(to)?;
     data_dir::private_file().create_new(true).open(to)?;
     let Some(name) = to.to_str() else {
@@ -29,11 +34,8 @@ pub(crate) fn copy(from: &Connection, to: &Path) -> Result<()> {
         make_incremental(from)?;
     }
     from.execute("VACUUM INTO ?", [name])?;
-    make_incremental(&files::connect(to)?)?;
-    keep_schema_order(from, &mut files::connect(to)?)?;
-    File::options().write(true).open(to)?.sync_all()?;
-    let mut copy = files::connect(to)?;
-    files::check_pages(&mut copy)?;
+    let copy = files::connect(to)?;
+    make_incremental(&copy)?;
     if catalog::rowid_ranges(from)? != catalog::rowid_ranges(&copy)? {
         let text = "this version of SQLite changes rowids in VACUUM INTO: use a binary with the bundled version";
         return Err(DatabaseError::new(StopKind::Other, text));
@@ -41,26 +43,10 @@ pub(crate) fn copy(from: &Connection, to: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Registers the application's functions, collations and tokenizers.
-pub(crate) type Prepare<'a> = &'a dyn Fn(Connection) -> rusqlite::Result<Connection>;
-
-/// Rewrites a new backup, because its free pages and the gaps in its other pages still have deleted rows.
-///
-/// Returns `false`, and leaves the backup as it is, if its schema needs something that `prepare` does not register.
-pub(crate) fn purge(backup: &Path, prepare: Prepare<'_>) -> Result<bool> {
-    let from = prepare(files::connect(backup)?)?;
-    let used = "SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size";
-    free_space::check_disk(backup, from.query_one(used, [], |row| row.get(0))?)?;
-    // SQLite would take a path that begins with `file:` for a URI.
-    let new = Path::new(".").join(temporary(backup.parent().unwrap_or(Path::new(""))));
-    let copied = copy(&from, &new);
-    drop(from);
-    let replaced = copied.and_then(|()| Ok(fs::rename(&new, backup)?));
-    let _ = files::remove(&new);
-    match replaced {
-        Err(error) if files::needs_application(&error.to_string()) => Ok(false),
-        result => result.map(|()| true),
-    }
+/// Makes a copy durable, and checks its pages.
+pub(super) fn finish(copy: &Path) -> Result<()> {
+    File::options().write(true).open(copy)?.sync_all()?;
+    files::check_pages(&mut files::connect(copy)?)
 }
 
 /// `VACUUM` sorts `sqlite_schema` by type, but commands can read that table.
