@@ -64,6 +64,19 @@ async fn a_backup_has_no_deleted_rows() {
     }
 }
 
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn the_directory_of_a_backup_need_not_have_a_name_in_utf_8() {
+    use std::ffi::OsStr;
+    use std::os::unix::ffi::OsStrExt as _;
+    let (cluster, [node]) = running().await;
+    insert_and_delete(&node).await;
+    let dir = cluster.path("backups").join(OsStr::from_bytes(b"caf\xe9"));
+    fs::create_dir_all(&dir).unwrap();
+    node.backup(dir.join("today.backup")).await.unwrap();
+    assert_has_only_live_rows(&dir.join("today.backup"));
+}
+
 /// Has each kind of b-tree, and each kind of object that SQLite cannot rebuild without the application.
 struct Custom;
 

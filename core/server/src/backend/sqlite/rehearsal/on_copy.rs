@@ -15,6 +15,7 @@ use crate::backend::sqlite::schema::{Failure, Schema};
 use crate::storage::data_dir;
 use crate::storage::database::error::DatabaseError;
 use crate::storage::database::files::{self, Files};
+use crate::storage::database::vacuum::vacuum_into;
 use crate::util::tasks::SQL_STACK_BYTES;
 
 /// The copy is synced this often, because the Raft log's fsync can queue behind its unwritten pages.
@@ -119,10 +120,7 @@ fn copy(files: &Files, schema: Schema, limits: &Limits) -> Result<(), Interrupti
             next_sync = Instant::now() + SYNC_INTERVAL;
         }
     })?;
-    // The cast reads bytes in the encoding of the database, so it is only for a path that is not UTF-8.
-    let sql = "VACUUM INTO coalesce(?, CAST(? AS TEXT))";
-    source.execute(sql, (path.to_str(), path.as_os_str().as_encoded_bytes()))?;
-    Ok(())
+    Ok(vacuum_into(&source, &path)?)
 }
 
 /// A query fails if a step has created its table, which has no rows before that step.
