@@ -39,6 +39,20 @@ async fn a_witness_relays_commands_to_a_server() {
     eventually(&cluster.path(1), "status", 4, "tolerate no failure");
 }
 
+/// Writes the certificate `c`, which is its own authority, and its key `k`.
+fn self_signed(cluster: &Cluster<Sum>) -> Tls {
+    let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+    let (certificate, key) = (cluster.path("c"), cluster.path("k"));
+    fs::write(&certificate, made.cert.pem()).unwrap();
+    fs::write(&key, made.signing_key.serialize_pem()).unwrap();
+    let ca = certificate.clone();
+    Tls {
+        ca,
+        certificate,
+        key,
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn the_port_admits_the_tool_only_if_the_builder_allows_it() {
     if has_passed_in_own_process() {
@@ -46,16 +60,7 @@ async fn the_port_admits_the_tool_only_if_the_builder_allows_it() {
     }
     let mut cluster = Cluster::<Sum>::new(1);
     let dir = cluster.path(1);
-    let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
-    let (certificate, key) = (cluster.path("c"), cluster.path("k"));
-    fs::write(&certificate, made.cert.pem()).unwrap();
-    fs::write(&key, made.signing_key.serialize_pem()).unwrap();
-    let ca = certificate.clone();
-    let tls = Tls {
-        ca,
-        certificate,
-        key,
-    };
+    let tls = self_signed(&cluster);
     let plain = format!("status --node {}", cluster.address(1));
     let remote = format!("{plain} --tls-ca c --tls-certificate c --tls-key k");
 
@@ -77,6 +82,20 @@ async fn the_port_admits_the_tool_only_if_the_builder_allows_it() {
         "take a backup",
     );
     assert!(paste(&dir, &output, " backup BACKUP_FILE --node").contains("Wrote"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn init_at_the_port_of_a_waiting_node_names_the_data_directory() {
+    if has_passed_in_own_process() {
+        return;
+    }
+    let cluster = Cluster::<Sum>::new(1);
+    let (dir, address) = (cluster.path(1), cluster.address(1));
+    let builder = Service::<Sum>::with_peers(&dir, [address]).allow_bootstrap(false);
+    let builder = builder.tls(self_signed(&cluster)).remote_admin(true);
+    let _waiting = tokio::spawn(builder.start());
+    let init = format!("init --node {address} --tls-ca c --tls-certificate c --tls-key k");
+    eventually(&dir, &init, 1, "use --data-dir");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -85,7 +85,10 @@ impl Target {
         stream.map_err(|error| {
             Failure::failed(match error.kind() {
                 ErrorKind::UnexpectedEof => {
-                    format!("{address} has closed the connection: check that the node uses TLS")
+                    format!(
+                        "{address} has closed the connection: check that the node uses TLS. If the node has no store yet, \
+                         as before `init`, use --data-dir on its machine"
+                    )
                 }
                 _ if TlsFailure::of(&error).is_some() => {
                     format!("cannot connect to {address}, because {HANDSHAKE_FAILS}: {error}")

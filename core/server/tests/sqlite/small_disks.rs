@@ -199,6 +199,10 @@ async fn a_backup_does_not_fill_the_disk() {
         error.to_string().ends_with("free at least 20 MB more"),
         "{error}"
     );
+    let mut call = ctl::start(&cluster, 1, &["backup", file.to_str().unwrap()]);
+    assert!(!ctl::succeeds(&mut call).await);
+    let log = call.log();
+    assert!(log.trim_end().ends_with(" MB more"), "{log}");
     disk.leave_free(15_000_000 + 30_000_000);
     node.backup(&file).await.unwrap();
 
