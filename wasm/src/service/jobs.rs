@@ -7,6 +7,7 @@ use raftbare_service::engine::{Done, Job};
 use super::disk::{key, put};
 use super::items::{Items, Kind};
 use super::member::Member;
+use super::options::KEEP_BYTES;
 use super::packet::Content;
 use super::rows::encode_identity;
 
@@ -87,7 +88,12 @@ impl Member {
     pub(super) fn stored(&mut self) {
         self.disk.stored();
         if let Some(batch) = self.batch.take() {
+            let has_snapshot = batch.snapshot().is_some();
             self.engine.finish(Done::Stored(batch));
+            if has_snapshot {
+                // Ends `RawService::drop_log_at_next_snapshot`.
+                self.engine.replica_mut().set_keep_bytes(KEEP_BYTES);
+            }
         }
     }
 

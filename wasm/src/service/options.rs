@@ -7,6 +7,8 @@ use raftbare_service::engine::{NodeInfo, Options};
 
 /// The maximum length of a command, in bytes.
 const MAX_COMMAND: usize = 1 << 20;
+/// How much of the log before a snapshot stays in memory, for followers that lag.
+pub(super) const KEEP_BYTES: usize = 1 << 20;
 
 pub(super) fn engine_options(seed: u64, store: u64, is_dynamic: bool) -> Options {
     let mut options = Options::new(seed);
@@ -24,7 +26,7 @@ pub(super) fn engine_options(seed: u64, store: u64, is_dynamic: bool) -> Options
     options.driver.election_ms = 500;
     let replica = &mut options.driver.replica;
     replica.snapshot_after = 1_000;
-    replica.keep_bytes = 1 << 20;
+    replica.keep_bytes = KEEP_BYTES;
     // The leader does not step down while writes to a store take up to two seconds.
     let silent_timeouts = 20;
     replica.node.stable_leadership = Some(StableLeadership { silent_timeouts });

@@ -113,7 +113,9 @@ export class Member<State, Command> {
   /** A linearizable read: resolves to a state with every command that was confirmed anywhere before this call. */
   async read(): Promise<State> {
     const state = await this.#withNode(({ loop }) => loop.request()).catch((error: ServiceError) => {
-      throw error.code === "timed-out" ? callError("timed-out", this.status.problems) : error;
+      throw error.code === "timed-out" && error.detail === undefined
+        ? callError("timed-out", this.status.problems)
+        : error;
     });
     await this.#supervisor.options.fence?.().catch((error: unknown) => {
       this.#supervisor.abort(storeError(error));

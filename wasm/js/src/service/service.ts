@@ -186,8 +186,8 @@ export class Service<State, Command, Shown extends Status = Status & Partial<Omi
    * Discards the state of this machine, and joins the other cluster that `status.seesOtherCluster` reports. If that
    * cluster does not admit this member within ten seconds, the call rejects, and nothing changes.
    *
-   * The pending commands go to the new cluster. A member whose store may have the only copy of writes, as
-   * `status.problems` says, gives them up in this way, and joins its own cluster again.
+   * The pending commands go to the new cluster. In the condition `last-copy`, a member gives up its copy in this way, and
+   * joins its own cluster again.
    */
   join(): Promise<void> {
     checkNotApplying();
@@ -195,11 +195,11 @@ export class Service<State, Command, Shown extends Status = Status & Partial<Omi
   }
 
   /**
-   * Lets a node with `firstNodes` take part again after `status.problems` has said that its store may have the only copy
-   * of writes. Resolves like {@link read}, once a majority is back.
+   * Lets a node with `firstNodes` take part again after `status.isLastCopy`. Resolves like {@link read}, once a majority
+   * is back.
    *
    * First close, for good, all nodes that do not have this problem: a leader among them can overwrite those writes. So
-   * this helps only if most nodes have it. With a `name`, call {@link recover} or {@link join} instead.
+   * this helps only if most nodes have it. Otherwise, migrate to a `name`, and call {@link recover} or {@link join}.
    */
   unseal(): Promise<State> {
     checkNotApplying();

@@ -15,7 +15,7 @@ export interface Store {
   open(): Promise<ReadonlyMap<number, Uint8Array>>;
   /**
    * Makes the changes atomically, and resolves when they would survive a power failure. `undefined` removes a row.
-   * Calls never overlap.
+   * Calls never overlap. After a `QuotaExceededError` or `ENOSPC`, a smaller write can follow.
    */
   write(changes: ReadonlyMap<number, Bytes | undefined>): Promise<void>;
   /** Closes the table. It can be opened again. */

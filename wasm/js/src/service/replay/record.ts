@@ -1,0 +1,55 @@
+// The row in which a member records its state. `docs/reference/formats.md` describes it.
+import { fromBase64, toBase64 } from "../../base64.js";
+import type { Changes } from "../items.js";
+import { RECORD_KEY } from "../keys.js";
+import { storageError } from "../storage-error.js";
+import type { Store } from "../store.js";
+
+/** The state after the command at `index`, as a node has shown it. */
+export interface StateRecord {
+  readonly node: number;
+  readonly index: number;
+  /** The version of the application, and that of the data. */
+  readonly own: number;
+  readonly current: number;
+  /** Whether the log is known to give another state, so that the record replaces its commands. */
+  readonly replacesLog: boolean;
+  /** Whether the state comes from a replay that nothing has confirmed, as at the first start of a store without a record. */
+  readonly isUnconfirmed: boolean;
+  /** The result of `MachineState.save`. */
+  readonly state: Uint8Array;
+}
+
+/** With these fields, 0.1.12 takes the row for a discarded command, and can open the store of a service with a name. */
+const DISCARDED_COMMAND = { id: "record", serial: 2, status: "discarded" };
+
+export function encodeRecord({ state, ...fields }: StateRecord): Uint8Array<ArrayBuffer> {
+  return new TextEncoder().encode(JSON.stringify({ ...DISCARDED_COMMAND, ...fields, base64: toBase64(state) }));
+}
+
+export function decodeRecord(row: Uint8Array | undefined): StateRecord | undefined {
+  try {
+    const { base64, ...fields } = JSON.parse(new TextDecoder().decode(row)) as Omit<StateRecord, "state"> & {
+      base64: string;
+    };
+    return { ...fields, state: new Uint8Array(fromBase64(base64)) };
+  } catch {
+    return undefined; // Without a record, the log counts.
+  }
+}
+
+/**
+ * Writes changes. If the store is full, tries again without a record that only guards the log: a member that fits
+ * without it must keep running.
+ */
+export async function writeSparingRecord(store: Store, changes: Changes): Promise<void> {
+  try {
+    await store.write(changes);
+  } catch (error) {
+    if (storageError(error).detail !== "storage-full" || decodeRecord(changes.get(RECORD_KEY))?.replacesLog !== false)
+      throw error;
+    console.warn("raftbare: the store is too full for a record of the state: free space before you change `apply`");
+    const rest = new Map([...changes].filter(([key]) => key !== RECORD_KEY));
+    if (rest.size > 0) await store.write(rest);
+  }
+}
