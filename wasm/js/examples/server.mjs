@@ -77,10 +77,14 @@ function load(key, decode, start) {
   return stored.has(key) ? decode(Buffer.from(stored.get(key), "base64"), noLimits) : start;
 }
 
+const LAST_COPY = `the leader lacks committed entries: keep ${path}, which may have their only copy`;
+if (stored.has("last copy")) throw new Error(LAST_COPY);
+
 const { currentTerm, votedFor } = load("state", decodeHardState, { currentTerm: 0n, votedFor: undefined });
 const entries = load("log", decodeEntries, new LogEntries(LogPosition.ZERO));
 const node = Node.restart(id, currentTerm, votedFor, new Log(new ClusterConfig(), entries));
-node.setOptions({ stableLeadership: { silentTimeouts: 20 } }); // a leader without a majority steps down after 1 s
+// A leader without a majority steps down after 1 s.
+node.setOptions({ stableLeadership: { silentTimeouts: 20 }, events: true });
 
 const list = new Map(); // what the servers agree on: texts by the keys of their commands
 const waiting = new Map(); // the commands of our clients that are not applied yet, and the responses
@@ -91,6 +95,11 @@ let timer;
 /** Does what the node asks for, in its order, then applies the commands that are committed. */
 function execute() {
   try {
+    for (let event = node.nextEvent(); event; event = node.nextEvent()) {
+      if (event.type !== "leaderLacksCommits") continue;
+      save([["last copy", ""]]); // after a restart, the leader would overwrite the log
+      throw new Error(LAST_COPY);
+    }
     for (const action of node.drainActions()) {
       switch (action.type) {
         case "setElectionTimeout": {

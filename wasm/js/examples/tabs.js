@@ -97,7 +97,8 @@ function load(key, decode, start) {
 const { currentTerm, votedFor } = load("state", decodeHardState, { currentTerm: 0n, votedFor: undefined });
 const entries = load("log", decodeEntries, new LogEntries(LogPosition.ZERO));
 const node = Node.restart(id, currentTerm, votedFor, new Log(new ClusterConfig(), entries));
-node.setOptions({ asynchronousStorage: true }); // without this, no input may reach the node during a write
+// Without `asynchronousStorage`, no input may reach the node during a write.
+node.setOptions({ asynchronousStorage: true, events: true });
 
 const channel = new BroadcastChannel("raft");
 const [output] = document.querySelectorAll("pre");
@@ -105,14 +106,22 @@ const list = new Map(); // what the tabs agree on: texts by the keys of their co
 const waiting = new Map(); // the commands of this tab that are not applied yet
 let committed = stored.get("committed") ?? 0n; // lets a tab show its list before it has found the others
 let applied = 0n;
+let isLastCopy = stored.has("last copy");
 let offeredIn = 0n; // the term in which `waiting` was offered to the leader
 /** @type {ReturnType<typeof setTimeout> | undefined} */
 let timer;
 
 /** Does what the node asks for, in its order, then applies the commands that are committed. */
 function execute() {
+  for (let event = node.nextEvent(); event; event = node.nextEvent()) {
+    if (event.type !== "leaderLacksCommits") continue;
+    isLastCopy = true;
+    save([["last copy", true]], () => {}); // after a reload, the leader would overwrite the log
+  }
   if (hasFailed) return;
-  for (const action of node.drainActions()) {
+  // A node with the last copy stores and sends nothing more.
+  const actions = isLastCopy ? [] : node.drainActions();
+  for (const action of actions) {
     switch (action.type) {
       case "setElectionTimeout": {
         const time = { leader: 50, candidate: 150 + 150 * Math.random(), follower: 300 + 300 * Math.random() };
@@ -148,7 +157,7 @@ function execute() {
         throw new Error("this program takes no snapshots, so it cannot send one");
     }
   }
-  while (applied < committed || (applied < node.commitIndex && applied < node.durableIndex)) {
+  while (applied < committed || (!isLastCopy && applied < node.commitIndex && applied < node.durableIndex)) {
     applied += 1n;
     const command = stored.get(formatPosition({ term: entries.getTerm(applied) ?? 0n, index: applied }));
     if (command === undefined) continue; // an entry of Raft itself
@@ -168,7 +177,8 @@ function execute() {
 
 function show() {
   const unsure = [...waiting.values()].map(({ text }) => `${text} (waiting for a second tab)`);
-  const text = [...list.values(), ...unsure].join("\n");
+  const warning = isLastCopy ? ["This tab has stopped, because the others have lost texts. Copy them from here."] : [];
+  const text = [...warning, ...list.values(), ...unsure].join("\n");
   if (output.textContent !== text) output.textContent = text;
   document.title = `${node.role} ${id}`;
 }
@@ -211,7 +221,7 @@ function post(packet) {
 }
 
 channel.onmessage = ({ data: { to, message, commands, command } }) => {
-  if (to !== id) return;
+  if (to !== id || isLastCopy) return;
   if (command !== undefined) return propose(command);
   for (const [position, command] of commands) stored.set(position, command);
   node.handleMessage(decodeMessage(message));
@@ -223,6 +233,7 @@ channel.onmessage = ({ data: { to, message, commands, command } }) => {
  * @param {Command} command
  */
 function offer(command) {
+  if (isLastCopy) return;
   if (node.leaderId === id) return propose(command);
   const isSent = node.leaderId !== undefined && post({ to: node.leaderId, command });
   if (!isSent) offeredIn = 0n; // `execute` offers the command again

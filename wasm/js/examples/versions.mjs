@@ -4,7 +4,6 @@ import { Service, broadcastChannel, memory } from "raftbare/service";
 const machine = {
   version: 2,
   needsVersion: (command) => ("clear" in command ? 2 : 1),
-  rejectOnError: 1, // since version 1
   initial: [],
   apply(items, command, { version }) {
     if ("clear" in command) return []; // new in version 2
