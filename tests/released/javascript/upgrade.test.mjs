@@ -13,6 +13,7 @@ import * as released from "./released-service.mjs";
 const RELEASES = { released, today };
 /** A node takes a snapshot after 1,000 commands, and keeps 1 MiB of the log before it. So it drops some of these commands. */
 const BEYOND_LOG = 1_200;
+const RECORD_KEY = -1_002;
 const PADDING = " ".repeat(6_000);
 
 /** The store and the process of a member. */
@@ -94,6 +95,8 @@ class Cluster {
     };
     const machine = { initial: [], apply };
     const options = { ...identity, machine, store: member.disk.store(), transport: this.#transport(member) };
+    // The rollback of a static node needs this step of `docs/reference/formats.md`.
+    if (release === "released" && this.#kind === "firstNodes") member.disk.rows.delete(RECORD_KEY);
     member.release = release;
     member.applied = applied;
     member.service = await ended(RELEASES[release].Service.start(options));

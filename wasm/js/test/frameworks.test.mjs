@@ -93,7 +93,7 @@ test("a built page shows its status, pending writes and rejections", async (t) =
   t.after(() => sockets.close());
   await once(sockets, "listening");
   let reachable;
-  sockets.on("connection", (socket) => (reachable ? reachable.connect(socket) : socket.terminate()));
+  sockets.on("connection", (socket, request) => (reachable ? reachable.connect(socket, request) : socket.terminate()));
   addLazyPage();
   await shell("npm run build", { VITE_RELAY: `ws://127.0.0.1:${sockets.address().port}` });
   const address = await serve(t, join(root, "dist"));

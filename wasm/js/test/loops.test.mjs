@@ -53,6 +53,8 @@ class World {
   acknowledgedIndex = 0n;
   /** The moment before each append became durable. */
   appends = [];
+  /** What the loop has stored, for its next start. */
+  saved = new Map();
 
   static async start(startLoop) {
     const world = new World();
@@ -104,9 +106,10 @@ function candidate() {
 const { startLoop } = await load(read("examples/loop.js"), "startLoop");
 const NO_IO = { restartTimer: ignore, saveHardState: ignore, send: ignore, apply: ignore, onStop: ignore };
 
-function startLoopJs({ send, append }) {
-  const node = candidate();
-  const enqueue = startLoop(node, { ...NO_IO, send, append });
+function startLoopJs({ send, append, saved }) {
+  const { currentTerm, votedFor } = saved.get("state") ?? {};
+  const node = saved.has("state") ? Node.restart(1n, currentTerm, votedFor, Node.start(1n).log) : candidate();
+  const enqueue = startLoop(node, { ...NO_IO, send, append, saveHardState: (state) => saved.set("state", state) });
   return {
     node,
     propose: () => enqueue(() => node.proposeCommand()),
@@ -135,7 +138,7 @@ async function startReference(world, asynchronousStorage = false) {
   return { node, propose: input("proposeCommand"), receive: input("handleMessage") };
 }
 
-/** An empty IndexedDB, as far as `tabs.js` uses it. */
+/** IndexedDB, as far as `tabs.js` uses it. */
 function indexedDbOf(world) {
   const request = (result) => {
     const pending = { result };
@@ -145,9 +148,11 @@ function indexedDbOf(world) {
   const transaction = () => {
     let log;
     const put = (value, key) => {
+      world.saved.set(key, value);
       if (key === "log") log = decodeEntries(value);
     };
-    const open = { objectStore: () => ({ put, getAll: () => request([]), getAllKeys: () => request([]) }) };
+    const [getAll, getAllKeys] = ["values", "keys"].map((part) => () => request([...world.saved[part]()]));
+    const open = { objectStore: () => ({ put, getAll, getAllKeys }) };
     const written = nextTask().then(() => log && world.appendSync(log));
     written.then(() => open.oncomplete?.()).catch(() => open.onabort());
     return open;
@@ -178,8 +183,9 @@ async function startServerMjs(world) {
     ...Object.fromEntries(unused),
     process: { env: {}, argv: ["node", "server.mjs", "1"], exit: () => node.free() },
     createServer: () => ({ listen: () => ({ on: ignore }) }),
-    readFileSync: () => Buffer.alloc(0),
+    readFileSync: () => Buffer.from([...world.saved.values()].join("")),
     writeFileSync(_, line) {
+      world.saved.set(world.saved.size, line);
       const { log } = Object.fromEntries(JSON.parse(line));
       if (log) world.appendSync(decodeEntries(Buffer.from(log, "base64")));
     },
@@ -229,6 +235,41 @@ for (const { name, start, sendsBeforeWrite = true } of [
   });
 }
 
+/** Returns a leader of nodes 2 and 3 that has committed another entry after this log. */
+function rivalAfter(log) {
+  const { nodes, run } = cluster(Node);
+  nodes.delete(1n);
+  for (const id of [2n, 3n]) nodes.set(id, Node.restart(id, 1n, undefined, log));
+  nodes.get(2n).handleElectionTimeout();
+  run();
+  return nodes.get(2n);
+}
+
+for (const [name, start] of Object.entries({
+  "loop.js": startLoopJs,
+  "tabs.js": startTabsJs,
+  "server.mjs": startServerMjs,
+})) {
+  test(`${name}: no leader overwrites the last copy, also after a restart`, async () => {
+    const world = await World.start(start);
+    const rival = rivalAfter(world.follower.log);
+    await world.propose();
+    world.follower = rival;
+    const contradict = async () => {
+      for (let round = 0; round < 3; round += 1) {
+        rival.heartbeat();
+        const { message } = rival.drainActions().find((action) => action.message);
+        world.loop?.receive(message);
+        await settle();
+      }
+    };
+    await contradict();
+    world.loop = await Promise.resolve(start(world)).catch((error) => assert.match(error.message, /only copy/));
+    await contradict();
+    assert.deepEqual([world.appends.map(({ index }) => index), rival.matchIndex(1n)], [[3n], 0n]);
+  });
+}
+
 test("loop.js: the inputs during a write share the next write, and an invalid input is skipped", async () => {
   const world = await World.start(startLoopJs);
   const duringWrite = nextTask();
@@ -275,6 +316,15 @@ test("loop.js: the only voter applies nothing that it has failed to store", asyn
   enqueue(() => leader.proposeCommand());
   await settle();
   assert.deepEqual(reports, [2n, "full"]);
+});
+
+test("loop.js: keeps the options of its node, and passes its events on", async () => {
+  const [node, events] = [Node.start(1n), []];
+  node.setOptions({ neverLeads: true });
+  const enqueue = startLoop(node, { ...NO_IO, append: ignore, onEvent: ({ type }) => events.push(type) });
+  enqueue(() => node.createCluster([1n]));
+  await settle();
+  assert.deepEqual([node.clone().options, events[0]], [{ neverLeads: true, events: true }, "becameLeader"]);
 });
 
 test("visualizer.js: a leader whose write fails goes down before the replies arrive", async () => {

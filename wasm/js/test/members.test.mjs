@@ -256,7 +256,7 @@ async function withLastCopy(t) {
   await Promise.all([rolledBack.open(), absent.open()]);
   await ended(absent.write("later"));
   kept.side = 0;
-  await until(() => kept.status.problems.some((problem) => problem.startsWith("the leader lacks writes")));
+  await until(() => kept.status.condition === "last-copy");
   return [kept, rolledBack, absent];
 }
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 import { Service, memory } from "raftbare/service";
@@ -103,7 +103,7 @@ async function sharedList(t) {
     t.after(() => server.kill());
     return server;
   };
-  return { server: startServer("--create"), startServer, ...(await example(t, "shared-list.html", `#${port}`)) };
+  return { place, server: startServer("--create"), startServer, ...(await example(t, "shared-list.html", `#${port}`)) };
 }
 
 test("the second example goes on whoever leaves, and a newcomer can write at once", { timeout: TIMEOUT }, async (t) => {
@@ -145,6 +145,41 @@ test("the second example shares its list between two browsers, also after a time
   await until(async () => (await pages[1].getByRole("status").textContent()) !== "");
   startServer();
   await show(pages, "milk", "eggs");
+  assert.deepEqual(errors, []);
+});
+
+test("after a restore of its server, the second example keeps its list until the user joins again", {
+  timeout: TIMEOUT,
+}, async (t) => {
+  const { place, server, startServer, openIn, errors } = await sharedList(t);
+  const kill = (child) => child.kill() && once(child, "exit");
+  const [rows, backup] = [join(place, "list/rows"), join(place, "backup")];
+  const page = await openIn(await newContext(t));
+  await add(page, "milk");
+  await show([page], "milk");
+  await kill(server);
+  cpSync(rows, backup);
+  const restarted = startServer();
+  await add(page, "eggs");
+  await show([page], "milk", "eggs");
+  await kill(restarted);
+  cpSync(backup, rows);
+  // The page must not meet the restored server before that has other entries in place of the eggs.
+  const context = page.context();
+  await until(() => page.getByRole("status").textContent());
+  await page.close();
+  startServer();
+  const other = await openIn(await newContext(t));
+  for (const text of ["rice", "tea", "salt"]) await add(other, text);
+  await show([other], "milk", "rice", "tea", "salt");
+
+  const reopened = await openIn(context);
+  const button = reopened.getByRole("button", { name: "join again" });
+  await button.waitFor({ timeout: TIMEOUT });
+  assert.match(await reopened.getByRole("status").textContent(), /has changes that its group has lost/);
+  assert.deepEqual((await reopened.getByRole("listitem").allTextContents()).slice(0, 2), ["milk", "eggs"]);
+  await button.click();
+  await show([reopened], "milk", "rice", "tea", "salt");
   assert.deepEqual(errors, []);
 });
 

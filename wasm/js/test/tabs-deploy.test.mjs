@@ -55,6 +55,16 @@ async function writeRightAfter(fresh, old) {
   return old.evaluate(async () => (await written).items.map((item) => item.slice(0, 4)));
 }
 
+/** In a page, returns the state in the record of its member. */
+async function recordedState() {
+  const result = (request) =>
+    new Promise((resolve) => request.addEventListener("success", () => resolve(request.result)));
+  const database = await result(indexedDB.open("raftbare-tabs:list"));
+  const row = await result(database.transaction("rows").objectStore("rows").get(-1_002));
+  database.close();
+  return row === undefined ? "" : atob(JSON.parse(new TextDecoder().decode(row)).base64);
+}
+
 describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
   test("a new tab applies its own writes, also after an old tab had the node again", async (t) => {
     const browser = await Browser.open(t);
@@ -302,6 +312,29 @@ describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
     assert.deepEqual(await write(tab, "tea"), ["milk", "tea"]);
     assert.match(await tab.evaluate(() => warnings.join()), /a page and a worker .* start the service in one/);
   });
+
+  for (const [kind, transport] of [
+    ["a standalone service", ""],
+    ["the only voter", 'transport: broadcastChannel("list"),'],
+  ]) {
+    test(`hot reloads with a new price keep the old payments of ${kind}`, async (t) => {
+      const browser = await Browser.open(t);
+      const load = (tab, price) =>
+        tab.evaluate(`start({ ${transport} machine: { initial: [], apply: (paid, n) => [...paid, n * ${price}] } })`);
+      const tab = await browser.blankTab();
+      for (const price of [1, 2, 3, 4]) {
+        await load(tab, price);
+        await tab.evaluate(() => list.create());
+        const paid = JSON.stringify(await write(tab, 1));
+        // An edit takes longer than the record that follows a write.
+        if (transport !== "") await until(async () => (await tab.evaluate(recordedState)).endsWith(paid));
+      }
+      await tab.close();
+      const next = await browser.blankTab();
+      await load(next, 9);
+      assert.deepEqual(await read(next), [1, 2, 3, 4]);
+    });
+  }
 
   test("tabs with the same source do not take turns", async (t) => {
     const browser = await Browser.open(t);

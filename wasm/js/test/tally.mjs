@@ -29,7 +29,9 @@ async function runNode({ id, peers, webPort, maxCommand }) {
   const service = await Service.start({ id, firstNodes, store: folder(`tally-${id}`), transport, machine });
   const pages = clients(service, { query: find });
   new ws.WebSocketServer({ host: "127.0.0.1", port: webPort, maxPayload: maxCommand })
-    .on("connection", (socket, { url }) => (url.startsWith("/nodes") ? transport : pages).connect(socket))
+    .on("connection", (socket, request) =>
+      (request.url.startsWith("/nodes") ? transport : pages).connect(socket, request),
+    )
     .on("listening", () => console.log("ready"));
 }
 

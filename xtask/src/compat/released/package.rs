@@ -30,7 +30,15 @@ const README_TEST: &str = "readme.test.mjs";
 /// The directory with the tests that run released code beside today's.
 const MIXED: &str = "tests/released/javascript";
 
-const MIXED_TESTS: [&str; 3] = ["lock.test.mjs", "tabs.test.mjs", "upgrade.test.mjs"];
+const MIXED_TESTS: [&str; 4] = [
+    "lock.test.mjs",
+    "records.test.mjs",
+    "tabs.test.mjs",
+    "upgrade.test.mjs",
+];
+
+/// Today's helper that these tests use beside the released helpers.
+const CLUSTERS: &str = "clusters.mjs";
 
 /// The tests for the other examples, most of which need servers or a browser, and the files of these examples.
 #[rustfmt::skip]
@@ -127,6 +135,10 @@ fn add_mixed_tests(sources: &Path, directory: &Path) -> Result<()> {
     for test in MIXED_TESTS {
         read(&mixed.join(test))?;
     }
+    fs::copy(
+        root().join(JS).join("test").join(CLUSTERS),
+        directory.join(CLUSTERS),
+    )?;
     copy(&sources.join(JS).join("src"), &mixed.join("src"))?;
     let modules = mixed.join("src/wasm");
     // The released module needs its own build of the standard library, so other runs take today's module.

@@ -1,0 +1,297 @@
+// New code meets the log of a member. It must not change what that member has confirmed.
+import { RECORD_KEY, REFUSAL, Relay, asMap, copyOf, ids, list, priced, rolling, scenario, wait } from "./clusters.mjs";
+import assert from "node:assert/strict";
+import { describe } from "node:test";
+import { Rejection } from "raftbare/service";
+
+const reject = (message) => {
+  throw new Rejection(message);
+};
+const renamed = (key) => ({ initial: [], apply: (all, command) => [...all, command[key].trim()] });
+
+describe("a voter of three refuses, stores and sends nothing, and starts with the previous code:", () => {
+  const keys = { initial: {}, apply: (all, key) => ({ ...all, [key]: 1 }) };
+  for (const [name, before, after, commands] of [
+    ["a new price", priced(2), priced(3), [1, 2]],
+    ["a new price under a raised version", { ...priced(2), ...rolling }, { ...priced(3, 2), ...rolling }, [1, 2]],
+    [
+      "a new price in a new shape",
+      { ...priced(2), ...rolling },
+      {
+        ...rolling,
+        version: 2,
+        initial: [],
+        apply: (all, n) => [...all, { sum: n * 3 }],
+        load: (all, version) => (version < 2 ? all.map((sum) => ({ sum })) : all),
+      },
+      [1, 2],
+    ],
+    [
+      "a key that was rejected",
+      { ...keys, apply: (all, key) => (key.length > 1 ? reject("too long") : keys.apply(all, key)) },
+      keys,
+      ["a", "bb"],
+    ],
+  ]) {
+    scenario(name, async (site, t) => {
+      const three = await site.three(before, commands);
+      const { state } = three.at(1);
+      await three.at(1).stop();
+      const use = t.mock.fn(async () => {});
+      const [store, transport] = [
+        { ...site.disk(1).store(), write: use },
+        { send: use, listen: () => () => {} },
+      ];
+      await assert.rejects(site.start({ id: 1, firstNodes: ids, machine: after, store, transport }), REFUSAL);
+      assert.equal(use.mock.callCount(), 0);
+      assert.deepEqual((await site.node(1, before)).state, state);
+    });
+  }
+});
+
+scenario("a voting page is refused like a server", async (site) => {
+  const voters = ["server", "page", "other"];
+  const server = await site.server(priced(2), [1], { voters });
+  const [page] = [await site.page(priced(2), { voters }), await site.page(priced(2), { voters, label: "other" })];
+  while (page.status.members.length < 3) await server.write(0);
+  await page.stop();
+  await assert.rejects(site.member("page", priced(3), { voters }), REFUSAL);
+});
+
+describe("the only voter continues from its record", () => {
+  scenario("after a new price, a kill, and a return to the old price", async (site) => {
+    await (await site.server(priced(2), [1, 2])).stop();
+    const server = await site.member("server", priced(3));
+    assert.deepEqual(await server.write(1), [2, 4, 3]);
+    assert.deepEqual((await site.afterKill(priced(3))).state, [2, 4, 3]);
+    await server.stop();
+    assert.deepEqual((await site.member("server", priced(2))).state, [2, 4, 3]);
+  });
+
+  scenario("and the previous version can return until a write", async (site) => {
+    await (await site.server(priced(2), [1, 2])).stop();
+    for (const machine of [priced(3, 2), priced(2)]) {
+      const server = await site.member("server", machine);
+      await wait(500);
+      assert.deepEqual(server.state, [2, 4]);
+      await server.stop();
+    }
+  });
+
+  scenario("after 900 commands", async (site) => {
+    let server = await site.server(priced(2));
+    await Promise.all(Array.from({ length: 900 }, () => server.write(1)));
+    for (let start = 0; start < 2; start += 1) {
+      await server.stop();
+      server = await site.member("server", priced(3));
+      await server.write(1);
+    }
+    assert.deepEqual(server.state, [...Array(900).fill(2), 3, 3]);
+  });
+
+  scenario("when each edit kills it", async (site) => {
+    let [disk, server] = [site.disk("server"), await site.server(priced(1), [1])];
+    for (const price of [2, 3, 4]) {
+      await wait(1_200);
+      disk = copyOf(disk);
+      server = await site.member("server", priced(price), { disk, relay: new Relay() });
+      await server.write(1);
+    }
+    assert.deepEqual(server.state, [1, 2, 3, 4]);
+  });
+
+  scenario("but refuses if it was killed with a command after that record", async (site) => {
+    const server = await site.server(priced(2), [1]);
+    await wait(1_000);
+    await server.write(2);
+    await assert.rejects(site.afterKill(priced(3)), REFUSAL);
+    assert.deepEqual((await site.afterKill(priced(2))).state, [2, 4]);
+  });
+});
+
+describe("`skipReplay`", () => {
+  scenario("starts the servers that have refused, and is needed only once", async (site) => {
+    const three = await site.three(priced(2), [1, 2]);
+    await three.stopAll();
+    await assert.rejects(site.node(1, priced(3)), REFUSAL);
+    await three.startAll({ ...priced(3), skipReplay: true });
+    assert.deepEqual(await three.at(1).write(1), [2, 4, 3]);
+    await three.roll(priced(3));
+    assert.deepEqual(await three.states(), Array(3).fill([2, 4, 3]));
+  });
+
+  scenario("rolls back a rule that was used", async (site) => {
+    const capped = (most, more) => ({ initial: [], apply: (all, n) => [...all, Math.min(n, most)], ...more });
+    const three = await site.three(capped(10), [1]);
+    await three.roll(capped(5));
+    await three.at(1).write(8);
+    await three.states();
+    await assert.rejects(three.restart(1, capped(10)), REFUSAL);
+    await three.roll(capped(10, { skipReplay: true }));
+    await three.roll(capped(10));
+    assert.deepEqual(await three.at(2).write(8), [1, 5, 8]);
+  });
+
+  for (const label of ["page", "new page"]) {
+    scenario(`after a renamed command lets a ${label} write`, async (site) => {
+      const [server, page] = [await site.server(renamed("add")), await site.page(renamed("add"))];
+      await page.write({ add: "a" });
+      await page.stop();
+      await server.stop();
+      await site.member("server", { ...renamed("text"), skipReplay: true });
+      assert.deepEqual(await (await site.member(label, renamed("text"))).write({ text: "b" }), ["a", "b"]);
+    });
+  }
+});
+
+describe("a learner with a record starts", () => {
+  const noLoad = { version: 2, load: () => assert.fail("typo") };
+  for (const [name, machine, expected] of [
+    ["offline with its old state, under a new price", priced(3), [2, 4]],
+    [
+      "with its replay, if `load` fails",
+      { ...priced(2), ...noLoad, apply: (all, n) => [...all, { n }] },
+      [{ n: 1 }, { n: 2 }],
+    ],
+  ]) {
+    scenario(name, async (site) => {
+      const [server, page] = [await site.server(priced(2), [1, 2]), await site.page(priced(2))];
+      await wait(500);
+      await Promise.all([page.stop(), server.stop()]);
+      assert.deepEqual((await site.member("page", machine)).state, expected);
+    });
+  }
+});
+
+describe("a store without a record gets one at its start", () => {
+  async function startWithoutRecord(site, machine) {
+    await (await site.server(priced(2), [1])).stop();
+    site.disk("server").rows.delete(RECORD_KEY);
+    await (await site.member("server", machine)).stop();
+  }
+
+  scenario("so that a later fix changes nothing", async (site) => {
+    await startWithoutRecord(site, priced(2));
+    await assert.rejects(site.member("server", priced(3)), REFUSAL);
+    assert.deepEqual(await (await site.member("server", { ...priced(3), skipReplay: true })).write(1), [2, 3]);
+  });
+
+  scenario("which does not replace the log if that start had wrong code", async (site) => {
+    await startWithoutRecord(site, priced(3));
+    await assert.rejects(site.member("server", priced(2)), /No write has confirmed that record.*delete row -1002/);
+    site.disk("server").rows.delete(RECORD_KEY);
+    assert.deepEqual((await site.member("server", priced(2))).state, [2]);
+  });
+});
+
+describe("a record that does not fit stops no node", () => {
+  /** A store with room for the state of 50 kB once. */
+  function tight(disk) {
+    const store = disk.store();
+    const write = async (changes) => {
+      const bytes = [...new Map([...disk.rows, ...changes]).values()].reduce((sum, row) => sum + (row?.length ?? 0), 0);
+      if (bytes > 110_000) throw new DOMException("no room", "QuotaExceededError");
+      await store.write(changes);
+    };
+    return { ...store, write };
+  }
+
+  for (const identity of [{ name: "list" }, { id: 1, firstNodes: [1] }]) {
+    scenario(`with \`${Object.keys(identity).at(-1)}\``, async (site) => {
+      const start = () =>
+        site.start({ ...identity, machine: list, store: tight(site.disk(1)), transport: site.relay.transport(1) });
+      const service = await start();
+      if ("name" in identity) await service.create();
+      await service.write("x".repeat(50_000));
+      await wait(2_000);
+      await service.write("b");
+      await service.stop();
+      assert.equal((await (await start()).write("c")).length, 3);
+      assert.match(site.warnings[0], /too full for a record/);
+    });
+  }
+});
+
+describe("the dry run of a cluster refuses", () => {
+  const stamping = (stamp) => ({ initial: [], apply: (items, text) => [...items, { text, stamp: stamp() }] });
+  const RANDOM = /differs between two runs.*put dates and random IDs into the command/;
+  // Outside strict mode, as in a classic bundle, a change to a frozen object is ignored.
+  const sloppy = new Function("state", "n", "state.n += n; return state");
+  for (const [name, machine, message] of [
+    ["the time", stamping(() => Date.now()), RANDOM],
+    ["the day", stamping(() => new Date().toDateString()), RANDOM],
+    ["a random ID", stamping(() => crypto.randomUUID()), RANDOM],
+    ["the time in a `Map`", { ...asMap, initial: new Map(), apply: (map, key) => map.set(key, Date.now()) }, RANDOM],
+    [
+      "a state that cannot be saved",
+      { ...asMap, initial: new Map(), apply: (map, key) => map.set(key, new Date(0)) },
+      /is a Date/,
+    ],
+    ["an ignored mutation", { initial: { n: 0 }, apply: sloppy }, /state\.n is mutated by `apply`/],
+    [
+      "a change before a rejection",
+      { ...asMap, initial: new Map(), apply: (map, key) => map.set(key, 1) && reject("no money") },
+      /no money/,
+    ],
+    ["a typo", { initial: [], apply: (items, text) => items.pushh(text) }, /pushh is not a function/],
+  ]) {
+    scenario(`${name}, which stays out of the log`, async (site) => {
+      const [server, page] = [await site.server(machine), await site.page(machine)];
+      for (const service of [server, page]) await assert.rejects(service.write(1), { code: "invalid", message });
+      assert.deepEqual(await page.read(), machine.initial);
+      await server.stop();
+      assert.deepEqual((await site.member("server", list)).state, []);
+    });
+  }
+});
+
+describe("an exception after a race", () => {
+  const apply = (rows, { remove, edit }) =>
+    remove ? rows.filter(({ id }) => id !== remove) : rows.with(0, { ...rows[0], n: rows[0].n + edit });
+
+  async function race(site, machine) {
+    const [server, page] = [await site.server(machine), await site.page(machine)];
+    site.relay.cut.add("page");
+    await server.write({ remove: 1 });
+    const edited = page.write({ edit: 1 });
+    site.relay.cut.clear();
+    return { server, page, edited };
+  }
+
+  scenario("rejects its command, and stops no node", async (site) => {
+    const { server, page, edited } = await race(site, { initial: [{ id: 1, n: 0 }], apply });
+    await assert.rejects(edited, (error) => error instanceof Rejection && error.cause.name === "TypeError");
+    assert.deepEqual([await page.write({ remove: 2 }), await server.read()], [[], []]);
+  });
+
+  scenario("stops the nodes with `rejectOnError: false`", async (site) => {
+    const { server, edited } = await race(site, { initial: [{ id: 1, n: 0 }], apply, rejectOnError: false });
+    edited.catch(() => {});
+    await wait(2_000);
+    assert.match(server.status.error.message, /`apply` has failed at command/);
+  });
+});
+
+describe("sorting the shown `Map` in place changes no state", () => {
+  const machine = {
+    ...asMap,
+    initial: new Map(),
+    apply: (map, job) => new Map([["queue", [...(map.get("queue") ?? []), job]]]),
+  };
+
+  scenario("in a cluster", async (site) => {
+    const three = await site.three(machine, ["c", "a"]);
+    const leader = three.at(three.leader);
+    leader.state.get("queue").sort();
+    await leader.write("b");
+    await three.roll(machine);
+    assert.deepEqual(await three.states(), Array(3).fill(new Map([["queue", [..."cab"]]])));
+  });
+
+  scenario("in a standalone service", async (site) => {
+    const service = await site.standalone(machine);
+    for (const job of "ca") await service.write(job);
+    service.state.get("queue").sort();
+    assert.deepEqual((await service.write("b")).get("queue"), [..."cab"]);
+  });
+});
