@@ -1,7 +1,7 @@
 //! Scenarios as text: what happens to a cluster, line by line, without a clock and without randomness.
 //!
 //! Each line begins with a verb. Lines that start with `#` are comments, and blank lines are ignored. Lines that start
-//! with two spaces are the output of the line above, and are ignored too. Values are in the core's notation
+//! with two spaces are the output of the line above, and are ignored too. So an indented verb is an error. Values are in the core's notation
 //! ([`raftbare::notation`]). Scripts are stored in files and links, so the meaning of a verb never changes; new
 //! behavior gets a new verb.
 //!
@@ -92,7 +92,8 @@
 //! ```
 //!
 //! After every input and every action, the [`Checker`](crate::checker::Checker) checks the nodes. A script in which a
-//! guarantee is violated fails.
+//! guarantee is violated fails. So does one that would have more than 100,000 messages in flight or held, or duplicate
+//! them to more than ten million entries.
 //!
 //! ```
 //! use raftbare_sim::script::Script;
@@ -168,13 +169,21 @@ pub struct Script {
     lines: Vec<Line>,
 }
 
+/// Returns whether a line is output, or a comment amid it. Each line of output begins with a node ID or with `!`.
+fn is_output(line: &str) -> bool {
+    let text = line.trim_start();
+    let is_comment = text.starts_with('#') && !text.starts_with("#:");
+    let is_event = text.starts_with(|first: char| first.is_ascii_digit() || first == '!');
+    line.starts_with("  ") && (is_event || is_comment)
+}
+
 impl Script {
     /// Parses a script, with or without its output. [`read`] returns the text of a file.
     pub fn parse(text: &str) -> Result<Self, Error> {
         let mut lines = Vec::new();
         for (index, text) in text::lines(text).enumerate() {
             let number = index + 1;
-            if text.starts_with("  ") {
+            if is_output(&text) {
                 continue;
             }
             let verb = if text.is_empty() || text.starts_with('#') {

@@ -148,6 +148,9 @@ fn a_typo_is_reported_with_the_valid_alternatives() {
             r#""xyz" is not a verb; possible here: start, restart, crash, "#,
         ),
         (" start 1", "remove the space before the verb"),
+        ("  expect 1 leader", "remove the space before the verb"),
+        ("    Expect 1 leader", "remove the space before the verb"),
+        ("  #: at 5", "remove the space before the verb"),
         ("\tstart 1", "remove the space before the verb"),
         (
             "propose",

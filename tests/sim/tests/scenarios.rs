@@ -297,6 +297,7 @@ fn text_that_is_not_a_script_is_refused_with_its_line() {
         "start 1\nstart 1",
         "crash 1",
         "start 1\nrestart 1",
+        "expect * leader",
         "start 1\ncrash 1\ntimeout 1",
         "options 1 default",
         "start 1\nwrite 1",
@@ -310,6 +311,20 @@ fn text_that_is_not_a_script_is_refused_with_its_line() {
     ] {
         let what = check(text).expect_err(text);
         assert!(what.contains("The script can be played"), "{what}");
+    }
+}
+
+#[test]
+fn a_script_that_doubles_its_messages_is_refused_before_it_fills_the_memory() {
+    for (start, limit) in [
+        ("", "100000 messages"),
+        ("settle\npropose 1 1000\n", "10000000 entries"),
+    ] {
+        let doubling = "duplicate\n".repeat(40);
+        let text = format!("start 1,2\ncreate 1 {{1,2}}\n{start}{doubling}");
+        let failure = Script::parse(&text).expect("it is a script").play();
+        let detail = failure.expect_err("it is too large").violation.detail;
+        assert!(detail.contains(limit), "{detail}");
     }
 }
 

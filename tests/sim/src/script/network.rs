@@ -1,12 +1,14 @@
 //! Messages in flight between the nodes of a script.
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{Display, Formatter, Result};
 
 use raftbare::{LogEntry, Message, NodeId};
 
-use super::verb::{Links, Messages, Which};
+use super::verb::{Links, Messages, Verb, Which};
 use crate::server::Payload;
 
 /// A packet in flight: a message or a snapshot.
@@ -21,6 +23,15 @@ pub struct Flying {
     pub to: NodeId,
     /// The content of the message.
     pub payload: Payload,
+}
+
+impl Flying {
+    fn entry_count(&self) -> usize {
+        match &self.payload {
+            Payload::Raft(Message::AppendEntriesCall { entries, .. }, _) => entries.len(),
+            _ => 0,
+        }
+    }
 }
 
 impl Display for Flying {
@@ -88,6 +99,11 @@ impl Display for Sent {
     }
 }
 
+/// The most messages that are in flight or held, and the most entries to which `duplicate` may bring them. Forty lines of
+/// that verb would otherwise fill any memory.
+const MAX_MESSAGES: usize = 100_000;
+const MAX_ENTRIES: usize = 10_000_000;
+
 /// A network that delivers packets only when the script says so.
 #[derive(Debug, Default, Clone)]
 pub(super) struct Network {
@@ -102,6 +118,36 @@ pub(super) struct Network {
 }
 
 impl Network {
+    /// Fails if a verb would add to the messages beyond a limit. The verbs that remove messages always pass.
+    pub(super) fn check_room(&self, verb: &Verb) -> core::result::Result<(), String> {
+        let too_many = |limit, what| {
+            Err(format!(
+                "more than {limit} {what} would be in flight: deliver or lose some first"
+            ))
+        };
+        let added = match verb {
+            Verb::Duplicate(messages) => {
+                let copies = selected(&self.in_flight, messages);
+                let copied = copies.iter().map(|&index| &self.in_flight[index]);
+                let all = self.in_flight.iter().chain(&self.held).chain(copied);
+                if all.map(Flying::entry_count).sum::<usize>() > MAX_ENTRIES {
+                    return too_many(MAX_ENTRIES, "entries");
+                }
+                copies.len()
+            }
+            Verb::Timeout(_)
+            | Verb::Propose(..)
+            | Verb::Heartbeat(_)
+            | Verb::Read(_)
+            | Verb::Inject(..) => 1,
+            _ => return Ok(()),
+        };
+        if self.in_flight.len() + self.held.len() + added > MAX_MESSAGES {
+            return too_many(MAX_MESSAGES, "messages");
+        }
+        Ok(())
+    }
+
     /// Counts a message, and sends it unless the link is cut.
     pub(super) fn send(&mut self, from: NodeId, to: NodeId, payload: Payload) {
         let link = (from, to);

@@ -85,6 +85,7 @@ impl World {
 
     /// Executes a verb, and checks the nodes. [`take_events`](Self::take_events) then returns the events.
     pub fn step(&mut self, verb: &Verb) -> Verdict {
+        self.network.check_room(verb).or_else(refuse)?;
         self.record_verb(verb);
         match verb {
             Verb::Start(ids) => self.each(ids, Self::start),
@@ -147,6 +148,9 @@ impl World {
             }),
             Verb::Pending(id) => self.print_pending(*id),
             Verb::Show(ids) => self.each(ids, Self::show),
+            Verb::Expect(..) if self.servers.is_empty() => {
+                refuse("no node was started, so nothing can be expected".into())
+            }
             Verb::Expect(ids, facts) => self.each(ids, |world, id| world.expect(id, facts)),
             Verb::Settle(links) => self.settle(links),
             _ => self.step_network(verb),

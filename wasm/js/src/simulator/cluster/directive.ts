@@ -29,7 +29,7 @@ export function parseDirective(line: string): Directive | undefined {
 }
 
 export function isComment(line: string): boolean {
-  return line === "" || (line.startsWith("#") && !line.startsWith("#:"));
+  return line === "" || /^#(?!:)[^\n]*\s*$/.test(line);
 }
 
 /** A directive as a line: `#: at 152340`. */

@@ -4,6 +4,9 @@ import type { History } from "./history.js";
 /** The microseconds between two lines of a scenario that specifies no times. */
 const PACE = 20_000;
 
+/** The output of an earlier run, or an indented comment. The simulator refuses any other indented line. */
+const SKIPPED = /^ {2}\s*([\d!]|#(?!:))/;
+
 /** The first lines of a run as a script that ends at the time `now`. Rust plays it like this simulator. */
 export function scenarioText(history: History, length: number, now: number): string {
   const text: string[] = [];
@@ -29,16 +32,16 @@ interface Line {
 /** The lines of a text with their times, and the last time that it names. The output of earlier runs is skipped. */
 export function readScenario(text: string): { lines: Line[]; end: number } {
   const lines: Line[] = [];
-  const all = text.split(/\r?\n/).map((line) => line.trimEnd());
-  const hasTimes = all.some((line) => line.startsWith("#: at "));
+  const all = text.split(text.includes("\n") ? "\n" : "\r").map((line) => line.trimEnd());
+  const hasTimes = all.some((line) => parseDirective(line)?.name === "at");
   let at = 0;
   for (const [index, line] of all.entries()) {
     const number = index + 1;
-    if (line.startsWith("  ") || isComment(line)) continue;
+    if (SKIPPED.test(line) || isComment(line)) continue;
     const directive = parseDirective(line);
     if (directive?.name === "at") {
-      const time = directive.numbers[0];
-      if (time === undefined || !Number.isSafeInteger(time) || time < at) {
+      const [time, extra] = directive.numbers;
+      if (time === undefined || extra !== undefined || !Number.isSafeInteger(time) || time < at) {
         throw new SyntaxError(`line ${number}: no time from ${at} on: "${line}"`);
       }
       at = time;
