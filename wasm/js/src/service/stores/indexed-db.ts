@@ -3,6 +3,7 @@ import { ROWS, commit, openDatabase, putRows, readRows } from "./database.js";
 import { ServiceError } from "../error.js";
 import type { Store } from "../store.js";
 
+export const DATABASE_PREFIX = "raftbare:";
 const LOCK_POLL_MS = 1_000;
 /**
  * How many polls must find the lock held before opening fails. After a reload, the old page can hold it for a moment.
@@ -21,11 +22,12 @@ const LOCK_POLLS = 3;
  * The data is in the object store `rows`. Transactions use `durability: "strict"`, which is only a hint to the browser.
  */
 export function indexedDb(name: string): Store {
-  const fullName = `raftbare:${text(name, "name")}`;
+  const fullName = DATABASE_PREFIX + text(name, "name");
   let database: IDBDatabase | undefined;
   let unlock = (): void => {};
   return {
     hasWebLock: true,
+    indexedDbName: name,
     async open() {
       unlock = await lock(fullName, name);
       try {
