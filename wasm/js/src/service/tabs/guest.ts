@@ -1,9 +1,10 @@
 import { ADVICE } from "../application.js";
 import type { ClusterOperation, Backend } from "../backend.js";
+import { commandToJson } from "../commands.js";
 import type { ClientWrite } from "../engine.js";
 import { ServiceError } from "../error.js";
 import { callError, invalidCommand } from "../failures.js";
-import { copyJson, freezeJson } from "../json.js";
+import { freezeJson } from "../json.js";
 import type { Machine } from "../machine.js";
 import type { MemberStatus } from "../members/status.js";
 import type { WriteOptions } from "../options.js";
@@ -221,7 +222,7 @@ export class Guest<State, Command> implements Backend<State, Command> {
 function jsonCopy<Command>(command: Command): Command {
   let text: string;
   try {
-    text = JSON.stringify(copyJson(command, "the command", ADVICE));
+    text = commandToJson(command);
   } catch (error) {
     throw invalidCommand(error);
   }
