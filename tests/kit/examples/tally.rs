@@ -19,6 +19,8 @@ struct Command {
     sleep_ms: u64,
     padding: String,
     has_tuple_keys: bool,
+    /// Added to the count, beside the 1 of each command.
+    extra: u64,
 }
 
 #[derive(Default, Serialize, Deserialize)]
@@ -36,7 +38,7 @@ impl StateMachine for Tally {
 
     fn apply(&mut self, command: Command, _context: &Context) -> Self::Answer {
         thread::sleep(Duration::from_millis(command.sleep_ms));
-        self.0 += 1;
+        self.0 += 1 + command.extra;
         BTreeMap::from_iter(command.has_tuple_keys.then_some(((0, 0), 0)))
     }
 }

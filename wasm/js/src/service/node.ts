@@ -3,6 +3,7 @@
  *
  * @packageDocumentation
  */
+export type { Access, ConnectionRequest } from "./access.js";
 export { type Clients, type ClientsOptions, clients } from "./clients.js";
 export { folder } from "./stores/folder.js";
 export type { TextSocket } from "./clients/connection.js";

@@ -3,10 +3,13 @@
 
 use super::{
     sources::{change, emptied, read},
+    upgrade_steps::upgrade_javascript,
     versions::NEWEST,
 };
 use crate::{
-    npm::{compile_service_of, copy, find_browser, install_packed, node_tests, pack_all},
+    npm::{
+        compile_service_of, concurrency, copy, find_browser, install_packed, node_tests, pack_all,
+    },
     setup::javascript::{NO_NAMESPACES, has_network_namespaces},
     util::{
         console,
@@ -84,7 +87,7 @@ pub(crate) fn test() -> Result<()> {
     if tests.contains(CLIENT_TEST) {
         node.env("RAFTBARE_POLL", workspace::example("poll")?);
     }
-    node.arg(README_TEST)
+    node.args([concurrency(), README_TEST.into()])
         .args(tests)
         .args(MIXED_TESTS.map(|test| format!("mixed/{test}")))
         .env("RAFTBARE_JS", sources.join(JS))
@@ -125,6 +128,7 @@ fn install(sources: &Path, packed: &Path) -> Result<PathBuf> {
     let installed = directory.join("node_modules/raftbare");
     fs::copy(js.join("README.md"), installed.join("README.md"))?;
     copy(&js.join("examples"), &emptied(installed.join("examples"))?)?;
+    upgrade_javascript(&directory)?;
     Ok(directory)
 }
 

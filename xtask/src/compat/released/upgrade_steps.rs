@@ -2,7 +2,7 @@
 
 use super::{sources::change, versions::NEWEST};
 use anyhow::Result;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// A file, a text in it, and its replacement. `Replica::restart` needs the kind of start.
 const EDITS: [(&str, &str, &str); 10] = [
@@ -58,6 +58,44 @@ const EDITS: [(&str, &str, &str); 10] = [
         "let start = stored.fitting_start();\n    Replica::restart(id, options(), stored, start)",
     ),
 ];
+
+/// The same for the JavaScript programs, relative to the directory of their tests. `connect` needs the request, and `allow` for
+/// a program that checks its connections itself.
+const JAVASCRIPT_EDITS: [(&str, &str, &str); 5] = [
+    (
+        "node_modules/raftbare/examples/private-relay.mjs",
+        "relay();",
+        "relay({ allow: () => true });",
+    ),
+    (
+        "node_modules/raftbare/examples/servers.mjs",
+        "connect(socket)",
+        "connect(socket, request)",
+    ),
+    (
+        "frameworks.test.mjs",
+        "(socket) => (reachable ? reachable.connect(socket)",
+        "(socket, request) => (reachable ? reachable.connect(socket, request)",
+    ),
+    (
+        "tabs-everyday.test.mjs",
+        "relay();",
+        "relay({ allow: () => true });",
+    ),
+    (
+        "ways-servers.test.mjs",
+        "clients(service)",
+        "clients(service, { allow: () => true })",
+    ),
+];
+
+/// Applies the upgrade steps to the released tests and examples in this directory.
+pub(super) fn upgrade_javascript(directory: &Path) -> Result<()> {
+    for (file, from, to) in JAVASCRIPT_EDITS {
+        change(&directory.join(file), from, to)?;
+    }
+    Ok(())
+}
 
 /// Returns the root of a released tree whose programs have had the upgrade steps.
 pub(super) fn upgraded_sources() -> Result<PathBuf> {

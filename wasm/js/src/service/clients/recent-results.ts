@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { stringify } from "../../client/integers.js";
 
 /** Remembers for a short time which results of queries were delivered from the current state. */
 export class RecentResults {
@@ -36,6 +37,6 @@ export class RecentResults {
 /** A hash, because a query can be long. */
 function keyOf(query: unknown, digest: number): string {
   return createHash("sha256")
-    .update(JSON.stringify([query, digest]))
+    .update(stringify([query, digest]))
     .digest("base64");
 }

@@ -68,12 +68,11 @@ export class Dialer implements Link {
       open: () => this.problem === undefined && this.#onOpen(),
       alive: () => this.state !== "open" && this.#onOpen(),
       receive: this.#receive,
-      end: (wasSilent, refusal) => {
+      end: (wasSilent, complaint) => {
         // A long packet on a slow link looks like silence. If that happens again and again, wait longer for it.
         if (link.keepalive.age > MAX_SILENT_TICKS.max * 2) this.#maxSilentTicks = MAX_SILENT_TICKS.initial;
         else if (wasSilent) this.#maxSilentTicks = Math.min(2 * this.#maxSilentTicks, MAX_SILENT_TICKS.max);
-        const problem = `${new URL(url).host} refuses the connection: ${refusal || "sign in again"}`;
-        this.#retry(refusal === undefined ? undefined : problem);
+        this.#retry(complaint && `${new URL(url).host} ${complaint}`);
       },
     });
     this.#link = link;

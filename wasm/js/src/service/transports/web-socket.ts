@@ -71,7 +71,7 @@ function explain(dialers: readonly Dialer[], wasConnected: boolean): Offline {
  * responding. With a list of addresses, the node connects to all of them, and one working relay is enough.
  *
  * An address can be a function, also an async one. It is called before each attempt, so it can renew a token. If the
- * server closes a connection with the code 1008, `status.problems` shows its reason.
+ * server closes a connection with the code 1008, or for a message that is too long, `status.problems` says so.
  *
  * A connection is dropped after 10 seconds of silence. If that repeats, as with large packets on a slow link, the limit
  * doubles, up to two minutes. Reconnection backs off from 0.25 to 4 seconds. If a relay never responds to pings, its
