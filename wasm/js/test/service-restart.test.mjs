@@ -28,7 +28,7 @@ test("a state that has grown beyond 64 MiB is saved and loaded, and a command ca
   assert.equal(await ended(node.write(-(2 ** 26))), 1);
 });
 
-test("a state that has become deep step by step is loaded", async (t) => {
+test("a stored state that is far deeper than the limit is loaded", async (t) => {
   const nest = (inner, levels) => Array.from({ length: levels }).reduce((next) => ({ next }), inner);
   const depthOf = (state) => {
     let depth = 0;
@@ -41,7 +41,11 @@ test("a state that has become deep step by step is loaded", async (t) => {
     const depth = depthOf(value);
     return depth === 0 ? stringify(value) : `${'{"next":'.repeat(depth)}null${"}".repeat(depth)}`;
   });
-  const node = await restartedAfter(t, { initial: null, apply: nest }, new Array(300).fill(100));
+  const node = await restartedAfter(
+    t,
+    { initial: nest(null, 30_001), apply: (state, isCut) => (isCut ? state.next : state) },
+    [1],
+  );
   assert.equal(depthOf(await ended(node.read())), 30_000);
 });
 
