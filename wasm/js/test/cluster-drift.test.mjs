@@ -202,6 +202,24 @@ describe("the leader's state arrives", () => {
     assert.deepEqual((await page.read()).paid, server.state.paid);
   });
 
+  scenario("on a link of 1 Mbit/s, while the page keeps its leader, and a write waits", async (site) => {
+    const machine = (price) => padded(price, 1_500_000);
+    await afterNewPrice(site, machine);
+    await wait(1_000);
+    let freeMs = 0;
+    site.relay.delayOf = (packet, to) => {
+      if (to !== "page") return 20;
+      freeMs = Math.max(freeMs, performance.now()) + packet.length / 125;
+      return Math.ceil(freeMs - performance.now()) + 20;
+    };
+    const page = await site.member("page", machine(3));
+    await until(() => page.status.condition === "ready");
+    await wait(500);
+    const conditions = new Set();
+    page.subscribe(() => conditions.add(page.status.condition));
+    assert.deepEqual([(await page.write(1)).paid, [...conditions]], [[2, 3], ["ready"]]);
+  });
+
   scenario("with 17 MB, on a connection that buffers 16 MB", async (site) => {
     const machine = (price) => padded(price, 17_000_000);
     await afterNewPrice(site, machine);

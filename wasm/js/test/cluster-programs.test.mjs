@@ -86,6 +86,21 @@ describe("a rolling restart passes, twice, with", () => {
       [1],
       Array(2).fill({ a: 1, b: 1 }),
     ],
+    ...[(text) => text, (text) => Buffer.from(text)].map((encode) => {
+      const encoded = { save: (rows) => encode(JSON.stringify(rows)), load: (saved) => JSON.parse(Buffer.from(saved)) };
+      return [
+        `a new field in another place, and a \`save\` that returns ${typeof encode("")}s`,
+        { ...todos({ n: 1 }), ...encoded, ...rolling },
+        {
+          ...todos({ done: false, n: 1 }),
+          ...encoded,
+          ...second,
+          load: (saved, version) => encoded.load(saved).map((row) => (version < 2 ? { ...row, done: false } : row)),
+        },
+        ["a"],
+        Array(2).fill({ text: "a", done: false, n: 1 }),
+      ];
+    }),
     ["a reworded rejection", distinct(reject("no")), distinct(reject("That is taken")), [1, 1, 2], [1, 2]],
     ["a rejection of what was ignored", distinct((all) => all), distinct(reject("taken")), [1, 1, 2], [1, 2]],
     [
@@ -320,17 +335,17 @@ describe("another engine rounds differently", () => {
     });
   }
 
-  scenario("few writes of a page wait for the leader's state", async (site) => {
+  scenario("no write of a page waits for the leader's state", async (site) => {
     const padded = (ulps) => ({ ...sevenths(ulps), initial: ["x".repeat(50_000)] });
     await site.server(padded(0));
-    const page = await site.page(padded(2));
+    const page = await site.page(padded(1_000));
     let waits = 0;
     for (let n = 1; n <= 50; n += 1) {
       const startMs = performance.now();
       await page.write(n);
       waits += Number(performance.now() - startMs > 100);
     }
-    assert.ok(waits < 10, `${waits} of 50 writes have waited`);
+    assert.equal(waits, 0);
   });
 });
 

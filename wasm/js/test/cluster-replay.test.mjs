@@ -13,6 +13,7 @@ describe("a voter of three refuses, stores and sends nothing, and starts with th
   const keys = { initial: {}, apply: (all, key) => ({ ...all, [key]: 1 }) };
   for (const [name, before, after, commands] of [
     ["a new price", priced(2), priced(3), [1, 2]],
+    ["one cent more on ten million", priced(10_000_000.01), priced(10_000_000.02), [1]],
     ["a new price under a raised version", { ...priced(2), ...rolling }, { ...priced(3, 2), ...rolling }, [1, 2]],
     [
       "a new price in a new shape",
@@ -109,7 +110,66 @@ describe("the only voter continues from its record", () => {
   });
 });
 
+describe("the only voter refuses, and keeps its log, if the new code may misread its record:", () => {
+  const titles = { ...rolling, initial: [], apply: (all, title) => [...all, { title }] };
+  const texts = (key) => ({
+    ...rolling,
+    version: 2,
+    initial: [],
+    apply: (all, text) => [...all, { text }],
+    load: (all, version) => (version < 2 ? all.map((item) => ({ text: item[key] ?? "" })) : all),
+  });
+  for (const [name, faulty] of [
+    ["a typo in `load`", texts("titel")],
+    [
+      "a new shape without `load`",
+      { ...rolling, initial: {}, apply: ({ all = [] }, text) => ({ all: [...all, text] }) },
+    ],
+    ["a renamed field without `load`", { ...texts("title"), load: undefined }],
+  ]) {
+    scenario(name, async (site) => {
+      await (await site.server(titles, ["a", "b"])).stop();
+      await assert.rejects(site.member("server", faulty), REFUSAL);
+      assert.deepEqual((await site.member("server", texts("title"))).state, [{ text: "a" }, { text: "b" }]);
+    });
+  }
+
+  scenario("the repair of a `load` whose result is recorded", async (site) => {
+    const withoutFinalizing = ({ needsVersion: _, ...machine }) => machine;
+    await (await site.standalone(withoutFinalizing(titles), { disk: site.disk("server") })).write("a");
+    const faulty = await site.member("server", withoutFinalizing(texts("titel")));
+    await faulty.write("b");
+    await faulty.stop();
+    await assert.rejects(site.member("server", withoutFinalizing(texts("title"))), /faulty `load`.*delete row -1002/);
+    site.disk("server").rows.delete(RECORD_KEY);
+    assert.deepEqual((await site.member("server", withoutFinalizing(texts("title")))).state, [
+      { text: "a" },
+      { text: "b" },
+    ]);
+  });
+});
+
+scenario("the record of a faulty version does not outlast its rollback", async (site) => {
+  const [first, second] = [1, 2].map((version) => ({ ...priced(2, version), ...rolling }));
+  const three = await site.three(first, [0]);
+  const [canary] = three.followers;
+  await three.restart(canary, { ...second, apply: priced(3).apply });
+  await three.at(canary).write(1);
+  await three.restart(canary, first);
+  await three.restart(canary, second);
+  assert.deepEqual(three.at(canary).state, [0, 2]);
+});
+
 describe("`skipReplay`", () => {
+  scenario("is needed only once under a version that has not taken effect", async (site) => {
+    const three = await site.three(priced(2), [1]);
+    for (const machine of [{ ...priced(3, 2), skipReplay: true }, priced(3, 2), priced(2)]) {
+      await three.stopAll();
+      await three.startAll(machine);
+      assert.deepEqual(await three.states(), Array(3).fill([2]));
+    }
+  });
+
   scenario("starts the servers that have refused, and is needed only once", async (site) => {
     const three = await site.three(priced(2), [1, 2]);
     await three.stopAll();
@@ -178,7 +238,7 @@ describe("a store without a record gets one at its start", () => {
 
   scenario("which does not replace the log if that start had wrong code", async (site) => {
     await startWithoutRecord(site, priced(3));
-    await assert.rejects(site.member("server", priced(2)), /No write has confirmed that record.*delete row -1002/);
+    await assert.rejects(site.member("server", priced(2)), /previous code.*has never written.*delete row -1002/);
     site.disk("server").rows.delete(RECORD_KEY);
     assert.deepEqual((await site.member("server", priced(2))).state, [2]);
   });

@@ -1,6 +1,6 @@
 // Compares a node's state with one that `MachineState.save` has written after the same commands.
 import { parseSaved } from "./application.js";
-import { findDifference } from "./difference.js";
+import { cloneExactly, findDifference } from "./difference.js";
 import { isSame } from "./live-state.js";
 import type { MachineState } from "./machine.js";
 
@@ -16,21 +16,35 @@ export function differsOnlyByRounding<State, Command>(
   if (!machine.rejections.equals(loaded.rejections)) return false;
   return (
     findDifference(parseSaved(saved), parseSaved(machine.saved), ROUNDING) === undefined ||
-    hasRoundedBytes(machine, loaded)
+    isSameWhenLoaded(machine, loaded)
   );
 }
 
-/** Bytes show their numbers only when they are loaded. Equal loaded states prove nothing: they can have private fields. */
-function hasRoundedBytes<State, Command>(
+/** A `save` that returns bytes or a text hides the numbers and the order of the keys, so this compares what `load` gives. */
+function isSameWhenLoaded<State, Command>(
   machine: MachineState<State, Command>,
   other: MachineState<State, Command>,
 ): boolean {
-  if (typeof machine.saved === "string") return false;
+  const { saved } = machine;
+  if (typeof saved === "string" && !saved.startsWith('"')) return false;
   const own = machine.blank();
   own.load(machine.save());
+  if (findDifference(other.state, own.state, ROUNDING) !== undefined) return false;
+  // If no rounding explains the other saved form, a private field can. A state that can be cloned has none.
+  return findDifference(other.state, own.state) !== undefined || cloneExactly(own.state) !== undefined;
+}
+
+/** Returns whether `load` converts a state that `MachineState.save` has written. */
+export function isConverted<State, Command>(machine: MachineState<State, Command>, bytes: Uint8Array): boolean {
+  const loaded = machine.blank();
+  return loaded.wasConvertedFrom(loaded.load(bytes).saved);
+}
+
+/** Returns whether each field of a recorded state is in the node's state too, with the same type. */
+export function hasShapeOf<State, Command>(machine: MachineState<State, Command>, recorded: Uint8Array): boolean {
+  const original = parseSaved(machine.blank().load(recorded).saved);
   return (
-    findDifference(other.state, own.state) !== undefined &&
-    findDifference(other.state, own.state, ROUNDING) === undefined
+    findDifference(original, parseSaved(machine.saved), { allowsNewFields: true, allowsNewValues: true }) === undefined
   );
 }
 
@@ -48,7 +62,7 @@ export function findChange<State, Command>(
     const leniency = { ...ROUNDING, allowsNewFields };
     return findDifference(original, own, leniency) === undefined ? undefined : findDifference(converted, own, leniency);
   };
-  if (find(false) === undefined || hasRoundedBytes(machine, earlier)) return undefined;
+  if (find(false) === undefined || isSameWhenLoaded(machine, earlier)) return undefined;
   // A command that is no longer rejected can add a key, which would look like a new field.
   if (!machine.rejections.equals(earlier.rejections)) return "rejects other commands than before";
   const path = find(true);
