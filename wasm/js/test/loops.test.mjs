@@ -194,7 +194,7 @@ async function startServerMjs(world) {
   return {
     node,
     propose: () => propose(`${randomUUID()}milk`),
-    receive: (message) => queueMicrotask(() => dispatch(() => receive({ message }))),
+    receive: (message) => queueMicrotask(() => dispatch(() => receive({ message, payloads: [] }))),
   };
 }
 
