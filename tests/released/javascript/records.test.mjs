@@ -1,5 +1,5 @@
 // Members of the last release, which record no state and compare it in another way, beside today's. See `bundle.mjs`.
-import { RECORD_KEY, REFUSAL, asMap, ids, list, priced, rolling, scenario, until, wait } from "../clusters.mjs";
+import { RECORD_KEY, REFUSAL, asMap, ids, list, priced, rolling, scenario, until, wait } from "../deployments.mjs";
 import assert from "node:assert/strict";
 import { Rejection, Service } from "raftbare/service";
 import * as released from "./released-service.mjs";

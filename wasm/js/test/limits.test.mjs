@@ -1,5 +1,5 @@
 // The limits on nesting and size, in simulated time. A write that would cross one is refused, so that no node stops later.
-import { Relay, asMap, list, scenario, wait } from "./clusters.mjs";
+import { Relay, asMap, list, scenario, wait } from "./deployments.mjs";
 import assert from "node:assert/strict";
 import { describe } from "node:test";
 

@@ -41,7 +41,7 @@ const MIXED_TESTS: [&str; 4] = [
 ];
 
 /// Today's helper that these tests use beside the released helpers.
-const CLUSTERS: &str = "clusters.mjs";
+const DEPLOYMENTS: &str = "deployments.mjs";
 
 /// The tests for the other examples, most of which need servers or a browser, and the files of these examples.
 #[rustfmt::skip]
@@ -140,8 +140,8 @@ fn add_mixed_tests(sources: &Path, directory: &Path) -> Result<()> {
         read(&mixed.join(test))?;
     }
     fs::copy(
-        root().join(JS).join("test").join(CLUSTERS),
-        directory.join(CLUSTERS),
+        root().join(JS).join("test").join(DEPLOYMENTS),
+        directory.join(DEPLOYMENTS),
     )?;
     copy(&sources.join(JS).join("src"), &mixed.join("src"))?;
     let modules = mixed.join("src/wasm");
