@@ -7,8 +7,10 @@ import { clients, relay } from "raftbare/service/node";
 import { WebSocket, connect, listen, start } from "./sockets.mjs";
 import { until } from "./tools.mjs";
 
-mock.method(console, "warn", () => {});
+const warn = mock.method(console, "warn", () => {});
 const error = mock.method(console, "error", () => {});
+
+const hasWarned = (pattern) => warn.mock.calls.some((call) => pattern.test(call.arguments[0]));
 
 const NO_ALLOW = /refuses the connection: .*only localhost.*must pass `allow`/;
 
@@ -83,9 +85,18 @@ for (const [name, write] of Object.entries(WAYS)) {
       const refuse = (allow) => assert.rejects(write(t, { allow }, {}), /refuses the connection: sign in again/);
       await Promise.all([() => false, async () => false, () => "yes", fail, async () => fail()].map(refuse));
       assert.match(error.mock.calls[0].arguments.join(), /`allow` has failed.*no database/);
+      assert.ok(hasWarned(/`allow` has returned .*return `true`/));
     });
   });
 }
+
+test("a server says that its peer refuses it, and no refusal shows a token", async (t) => {
+  const url = `${await listen(t, relay({ allow: () => false }).connect)}/?token=secret`;
+  await start(t, { transport: relay({ others: [url], WebSocket }) });
+  await until(() => hasWarned(/refuses the connection: sign in again.*`others`.*`allow`/));
+  await assert.rejects(connect(t, url), ({ message }) => /refuses/.test(message) && !message.includes("secret"));
+  assert.ok(!hasWarned(/secret/));
+});
 
 test("a relay whose peers are on other machines needs `allow` at its start", () => {
   // Without `listen`, a relay connects to nobody.

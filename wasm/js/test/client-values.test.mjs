@@ -50,17 +50,29 @@ describe("with a server in Node.js", { timeout: TIMEOUT }, () => {
   test("a class travels as its public fields, unless it hides its data", async (t) => {
     class Row {
       text = "a";
+      toJSON() {
+        return { text: this.text };
+      }
     }
     class Money {
       #cents = 5;
+      currency = "EUR";
       toJSON() {
         return this.#cents;
       }
     }
     const client = await serve(t, { query: () => [new Row()] });
     await client.write(new Row());
+    await client.write(
+      new (class {
+        text = "b";
+      })(),
+    );
     await assert.rejects(client.write({ price: new Money() }), /command\.price is a Money/);
-    assert.deepEqual([await client.read(), await client.query(null)], [[{ text: "a" }], [{ text: "a" }]]);
+    assert.deepEqual(
+      [await client.read(), await client.query(null)],
+      [[{ text: "a" }, { text: "b" }], [{ text: "a" }]],
+    );
   });
 
   test("parallel reads share few copies of the state, and each has the write before it", async (t) => {

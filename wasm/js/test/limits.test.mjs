@@ -66,6 +66,18 @@ for (const [kind, start] of Object.entries(KINDS)) {
   });
 }
 
+scenario("a state of long numbers counts with its digits", async (site) => {
+  const apply = (_, rows) => Array(rows).fill(Array.from({ length: 1_000 }, (__, at) => (at + 1) / 997));
+  await assert.rejects((await site.standalone({ ...list, apply })).write(8_000), TOO_LARGE);
+});
+
+scenario("a burst cannot take a state with `save` beyond the limit", async (site) => {
+  const apply = (map) => map.set("chain", [[map.get("chain") ?? null]]);
+  const server = await site.server({ ...asMap, initial: new Map(), apply });
+  const results = await Promise.allSettled(Array.from({ length: 760 }, () => server.write(0)));
+  assert.equal(results.filter(({ status }) => status === "fulfilled").length, 749);
+});
+
 scenario("a state that shares its parts is measured quickly", async (site) => {
   const doubled = (levels) => nested(levels, (half) => [half, half]);
   const service = await site.standalone({ ...list, apply: (_, levels) => doubled(levels) });

@@ -39,7 +39,6 @@ test("a folder keeps taking writes while connections use up all descriptors, and
 });
 
 test("a message that is too long for the relay is reported with its cause", { timeout: TIMEOUT }, async (t) => {
-  const warn = t.mock.method(console, "warn", () => {});
   const transport = relay();
   const url = await listen(t, transport.connect, { maxPayload: 100_000 });
   await (await start(t, { transport })).create();
@@ -47,7 +46,6 @@ test("a message that is too long for the relay is reported with its cause", { ti
   page.write("x".repeat(200_000)).catch(() => {});
   const cause = /refuses a message that is too long.*`maxPayload`.*raise that limit/;
   await until(() => cause.test(page.status.problems.join()));
-  assert.match(warn.mock.calls[0].arguments[0], cause);
 });
 
 test("a stopped service ends its connection to a frozen relay", { timeout: TIMEOUT }, async (t) => {

@@ -38,7 +38,8 @@ export class Attempts {
         this.#silences += 1;
         break;
       case "refusal":
-        this.#refusals.set(url, `${url} refuses the connection: ${fault.reason}`);
+        // The query can have a token.
+        this.#refusals.set(url, `${url.split("?")[0]} refuses the connection: ${fault.reason}`);
         break;
       case "protocol":
         this.#problem = `${new URL(url).host} is not a server for clients: check the address`;

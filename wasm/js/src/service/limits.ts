@@ -6,7 +6,7 @@ export const MAX_DEPTH = 1_500;
 /** A node needs several times this much memory for a snapshot. */
 export const MAX_LENGTH = 1 << 27;
 
-/** The levels of arrays and objects in a value, and roughly its length as JSON. */
+/** The levels of arrays and objects in a value, and its length as JSON in characters, without escapes. */
 export interface Extent {
   readonly depth: number;
   readonly length: number;
@@ -21,18 +21,26 @@ interface Level {
   length: number;
 }
 
-/** A frozen part is measured once, unless that is as quick as looking it up. */
-const measured = new WeakMap<object, Extent>();
-const isWorthKeeping = ({ depth, length }: Extent): boolean => depth >= 4 || length >= 1_024;
+/** A frozen part is measured once. A `WeakMap` in V8 becomes very slow beyond two million keys, so small parts are forgotten. */
+const largeParts = new WeakMap<object, Extent>();
+let smallParts = { extents: new WeakMap<object, Extent>(), count: 0 };
+const [LARGE_LENGTH, MAX_SMALL_PARTS] = [1_024, 1_000_000];
+
+function remember(object: object, extent: Extent): void {
+  if (extent.length >= LARGE_LENGTH) return void largeParts.set(object, extent);
+  if (smallParts.count === MAX_SMALL_PARTS) smallParts = { extents: new WeakMap(), count: 0 };
+  smallParts.extents.set(object, extent);
+  smallParts.count += 1;
+}
+
 /** Ends the walk in a circle, which an older state can have inside a frozen object. */
 const ENDLESS = 100_000;
-const NUMBER_LENGTH = 4;
 
 function levelOf(object: object): Level {
   if (Array.isArray(object)) return { object, parts: object, next: 0, depth: 1, length: 2 };
-  let length = 2;
-  for (const key in object) length += key.length + 3;
-  return { object, parts: Object.values(object), next: 0, depth: 1, length };
+  const keys = Object.keys(object);
+  const length = keys.reduce((sum, key) => sum + key.length + 3, 2);
+  return { object, parts: keys.map((key) => (object as Record<string, unknown>)[key]), next: 0, depth: 1, length };
 }
 
 function add(level: Level, part: Extent): void {
@@ -47,17 +55,17 @@ export function measure(value: unknown): Extent {
     if (level.next < level.parts.length) {
       const part = level.parts[level.next++];
       if (typeof part !== "object" || part === null) {
-        level.length += typeof part === "string" ? part.length + 3 : NUMBER_LENGTH;
+        level.length += typeof part === "string" ? part.length + 3 : String(part).length + 1;
         continue;
       }
-      const known = measured.get(part);
+      const known = smallParts.extents.get(part) ?? largeParts.get(part);
       if (known === undefined) path.push(levelOf(part));
       else add(level, known);
       continue;
     }
     const { object, depth, length } = path.pop()!;
     if (path.length === 0) return { depth: depth - 1, length };
-    if (isWorthKeeping(level) && Object.isFrozen(object)) measured.set(object, { depth, length });
+    if (Object.isFrozen(object)) remember(object, { depth, length });
     add(path.at(-1)!, level);
   }
   return { depth: Infinity, length: Infinity };

@@ -79,7 +79,7 @@ export class Service<State, Command, Shown extends Status = Status & Partial<Omi
    * **Without another member, the state is gone for good.** If this browser is a voter, its cluster loses that vote.
    *
    * It also empties the `indexedDb` stores from which the state was migrated. If an old page has one of them open, the
-   * call rejects with the detail `in-use`: call it again later. In WebKit, the next start in a tab can hang if that tab has
+   * call rejects with the detail `in-use`, and keeps the state: call it again later. In WebKit, the next start in a tab can hang if that tab has
    * navigated before this call has resolved.
    */
   static async delete(name: string): Promise<void> {

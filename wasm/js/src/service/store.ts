@@ -8,8 +8,6 @@ import type { Bytes } from "../bytes.js";
 export interface Store {
   /** Whether the store holds a Web Lock while it is open. @internal */
   readonly hasWebLock?: boolean;
-  /** The argument of `indexedDb`, if that has made the store. @internal */
-  readonly indexedDbName?: string;
   /**
    * Opens the table and returns all rows. Must throw if another node uses the table, in any process: both nodes would
    * vote.

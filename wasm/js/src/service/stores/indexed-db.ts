@@ -27,7 +27,6 @@ export function indexedDb(name: string): Store {
   let unlock = (): void => {};
   return {
     hasWebLock: true,
-    indexedDbName: name,
     async open() {
       unlock = await lock(fullName, name);
       try {

@@ -3,7 +3,6 @@ import { ROWS, commit, openDatabase, putRows, readRows, result } from "../stores
 import type { Changes } from "../items.js";
 import { isNodeKey } from "../pending/split-store.js";
 import type { Store } from "../store.js";
-import { namesOf } from "./former-stores.js";
 import { PageCacheGuard } from "./page-cache-guard.js";
 
 /** The object store that holds the newest epoch under the key `NEWEST`, and each ended epoch as a key. */
@@ -14,8 +13,6 @@ const NEWEST = "newest";
  * back.
  */
 const DELETED = "deleted";
-/** The key of the names of the stores from which the state was copied, for `Service.delete`. */
-const FORMER = "former";
 /** How long ended epochs are remembered. No tab stays frozen for a year. */
 const RETENTION_MS = 365 * 24 * 60 * 60 * 1_000;
 /** The key for trial writes. */
@@ -46,11 +43,6 @@ function abortsAfterCommit(database: IDBDatabase): Promise<boolean> {
   );
 }
 
-/** Firefox before 126 cannot list them. */
-async function listDatabases(): Promise<readonly IDBDatabaseInfo[]> {
-  return (await indexedDB.databases?.()) ?? [];
-}
-
 /**
  * The store that the tabs of a browser share. Each tab that opens it starts a new epoch, which fences the previous tab:
  * that tab can no longer write, even if it was frozen and believes that it holds the lock.
@@ -73,12 +65,8 @@ export class FencedStore implements Store {
   previousEpoch = 0;
   /** The epoch in which the state was last deleted. Known once the store is open. */
   deletedEpoch: number | undefined;
-  /** The stores to copy the state from, if this one is new. Known once the store is open. */
-  formerStores: readonly Store[] = [];
-  /** Returns those stores, given all databases of the site. */
-  findFormerStores: (databases: readonly IDBDatabaseInfo[]) => readonly Store[] = () => [];
-  /** The value of {@link FORMER}. */
-  #formerNames: readonly string[] | undefined;
+  /** All databases of the site. Known once the store is open. */
+  databases: readonly IDBDatabaseInfo[] = [];
 
   /**
    * The epoch will be above `knownEpoch`. `onLost` is called when another tab has the store, the data is cleared,
@@ -113,10 +101,7 @@ export class FencedStore implements Store {
       if (deleted !== undefined) throw deleted;
       if (!this.#isReadOnly) this.#commitsEarly = await this.#whileOpen(abortsAfterCommit(database));
       // Chromium never settles this call if the data is cleared meanwhile, and only an open database reports that.
-      const databases = await this.#whileOpen(listDatabases());
-      // A deleted state must not return from the stores that it was copied from.
-      if (this.deletedEpoch === undefined) this.formerStores = this.findFormerStores(databases);
-      if (this.#formerNames === undefined && !this.#isReadOnly) await this.#saveFormerNames(databases);
+      if (indexedDB.databases !== undefined) this.databases = await this.#whileOpen(indexedDB.databases());
       return await this.#whileOpen(readRows(database));
     } catch (error) {
       await this.close();
@@ -127,24 +112,13 @@ export class FencedStore implements Store {
     }
   }
 
-  #saveFormerNames(databases: readonly IDBDatabaseInfo[]): Promise<void> {
-    return this.#commit([FENCE], (transaction) => {
-      transaction.objectStore(FENCE).put(namesOf(this.findFormerStores(databases)), FORMER);
-      transaction.commit();
-    });
-  }
-
-  /**
-   * Deletes all rows of a store that is not open, and fences its holder in the same transaction. Returns the names of the
-   * stores from which the state was copied.
-   */
-  async erase(): Promise<readonly string[]> {
+  /** Deletes all rows of a store that is not open, and fences its holder in the same transaction. */
+  async erase(): Promise<void> {
     const database = await openDatabase(this.#name, [ROWS, FENCE]);
     await commit(database, [ROWS, FENCE], (transaction) => {
       transaction.objectStore(ROWS).clear();
       this.#beginEpoch(transaction.objectStore(FENCE), [NEWEST, DELETED]);
     }).finally(() => database.close());
-    return this.#formerNames ?? namesOf(this.findFormerStores(await listDatabases()));
   }
 
   #commit(tables: readonly string[], fill: (transaction: IDBTransaction) => void): Promise<void> {
@@ -167,10 +141,8 @@ export class FencedStore implements Store {
   /** Stores the new epoch under these keys. */
   #beginEpoch(fence: IDBObjectStore, keys = [NEWEST]): void {
     const deleted: IDBRequest<number | undefined> = fence.get(DELETED);
-    const former: IDBRequest<string[] | undefined> = fence.get(FORMER);
     const request: IDBRequest<number | undefined> = fence.get(NEWEST);
     request.onsuccess = () => {
-      this.#formerNames = former.result;
       this.deletedEpoch = deleted.result;
       const last = request.result ?? 0;
       this.previousEpoch = last;

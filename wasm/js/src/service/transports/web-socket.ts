@@ -27,7 +27,7 @@ export function dialAll(
   Class: SocketClass,
   routes: Routes,
   receive: (packet: Uint8Array) => void,
-  onChange = (): void => {},
+  onChange: (dialer: Dialer) => void = () => {},
 ): Dialer[] {
   const dialers = urls.map((url) => {
     const dialer: Dialer = new Dialer(
@@ -40,7 +40,7 @@ export function dialAll(
       },
       () => {
         routes.forget(dialer);
-        onChange();
+        onChange(dialer);
       },
     );
     return dialer;
