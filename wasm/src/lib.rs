@@ -12,7 +12,7 @@
 //! TypeScript knows them only by name, and does not compile until it handles a new variant.
 //!
 //! Features: `wasm-bindgen` exports the class, `simulator` also exports the simulator, `service` exports a node with a
-//! state machine in JavaScript, and `messages` adds panic messages.
+//! state machine in JavaScript, `rules` exports the checker of recordings for the visualizer, and `messages` adds panic messages.
 #![cfg_attr(target_arch = "wasm32", no_std)]
 #![deny(missing_docs)]
 #![cfg_attr(
@@ -42,6 +42,8 @@ mod results;
 pub mod codes;
 #[cfg(feature = "wasm-bindgen")]
 pub mod node;
+#[cfg(feature = "rules")]
+pub mod rules;
 #[cfg(target_arch = "wasm32")]
 mod runtime;
 #[cfg(feature = "service")]
