@@ -117,10 +117,11 @@ impl Recent {
         json!({ "cut": self.cut }).to_string().into()
     }
 
+    /// The line with the partition also ends the evicted lines. The page does not check those, because they have gaps.
     fn text(&self) -> String {
         let lines = self.lines.iter().map(|(_, line)| line);
         let cut = self.partition_line();
-        let all = self.evicted.values().chain(lines).chain([&cut]);
+        let all = self.evicted.values().chain([&cut]).chain(lines);
         all.flat_map(|line| [line, "\n"]).collect()
     }
 }
@@ -146,7 +147,7 @@ mod tests {
         // The first node's line says both: how it is, and that it runs.
         assert_eq!(lines[..2], [state, state]);
         assert!(lines[2].contains(r#""did":"crash""#), "{}", lines[2]);
-        assert_eq!(lines[3], "0");
+        assert_eq!(lines[3..5], [r#"{"cut":[]}"#, "0"]);
         assert_eq!(lines.len(), 3 + RECENT + 1);
     }
 
@@ -155,7 +156,7 @@ mod tests {
         let feed = Feed::default();
         feed.set_cut(2, true);
         let (evicted, mut live) = feed.watch();
-        assert!(evicted.ends_with("{\"cut\":[2]}\n"), "{evicted}");
+        assert!(evicted.starts_with("{\"cut\":[2]}\n"), "{evicted}");
         feed.set_cut(2, false);
         let note = live.try_recv().unwrap();
         assert!(note.contains("connected again"), "{note}");
