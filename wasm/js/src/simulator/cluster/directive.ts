@@ -15,6 +15,7 @@
  * | `#: command 1/4 x%3D1` | the URL-encoded text of the command at this position |
  * | `#: arrive 1->2 next 50000` | the next message from 1 to 2 arrives after this time |
  * | `#: resume 1->2 next` | before `release`: the time for which this message was held does not count as travel |
+ * | `#: client propose 2 x%3D1` | what the client of a page does. Only an {@link Observer} reads the words after `client` |
  */
 export interface Directive {
   readonly name: string;
