@@ -47,7 +47,9 @@ pub(crate) struct Options {
 const LEFT_OUT: [&str; 2] = ["node_modules", "screenshots"];
 
 /// The browser tests of what the page shows, which are slow. Only a change of the visualizer is likely to break them.
-const VIEW_TESTS: [&str; 6] = [
+const VIEW_TESTS: [&str; 8] = [
+    "e2e/exercises.test.ts",
+    "e2e/history.test.ts",
     "e2e/layout.test.ts",
     "e2e/lessons.test.ts",
     "e2e/navigation.test.ts",
@@ -159,6 +161,7 @@ pub(crate) fn built() -> Result<(PathBuf, PathBuf)> {
     let (build, page) = (directory().join("build"), directory().join("raft.html"));
     if !built_page::exists() {
         prepare(&build, &npm::pack_all()?)?;
+        npm::compile_rules(&build.join("src/wasm"))?;
         make_page(&build, &page)?;
     }
     Ok((build, page))

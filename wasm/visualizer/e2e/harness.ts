@@ -139,7 +139,7 @@ export async function rolesByNode(page: Page): Promise<Record<string, string>> {
   const found = await nodes.evaluateAll((all) =>
     all.map((node) => [
       node.querySelector(".id")!.textContent!,
-      ["leader", "candidate", "follower", "down"].find((role) => node.classList.contains(role))!,
+      ["leader", "candidate", "follower", "down", "unknown"].find((role) => node.classList.contains(role))!,
     ]),
   );
   return Object.fromEntries(found);
@@ -200,7 +200,9 @@ export async function downloadFile(page: Page, name: string): Promise<SavedFile>
 async function interceptDownload(page: Page, press: () => Promise<void>): Promise<SavedFile> {
   const interception = await page.evaluateHandle(() => ({
     saved: new Promise<SavedFile>((resolve) => {
+      const { createObjectURL } = URL;
       URL.createObjectURL = (blob: Blob) => {
+        URL.createObjectURL = createObjectURL;
         HTMLAnchorElement.prototype.click = async function () {
           resolve({ file: this.download, text: await blob.text() });
         };
@@ -210,6 +212,18 @@ async function interceptDownload(page: Page, press: () => Promise<void>): Promis
   }));
   await press();
   return interception.evaluate(({ saved }) => saved);
+}
+
+/** Drops files on the page. The keys of `files` are the file names. */
+export function drop(page: Page, files: Record<string, string | Buffer>): Promise<void> {
+  return page.evaluate(
+    (files) => {
+      const dataTransfer = new DataTransfer();
+      for (const [name, bytes] of files) dataTransfer.items.add(new File([new Uint8Array(bytes)], name));
+      document.body.dispatchEvent(new DragEvent("drop", { dataTransfer, bubbles: true, cancelable: true }));
+    },
+    Object.entries(files).map(([name, content]) => [name, [...Buffer.from(content)]] as const),
+  );
 }
 
 /** Downloads the scenario with the Save button, and keeps the file, which `cargo xtask e2e` replays in Rust. */

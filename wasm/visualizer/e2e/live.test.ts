@@ -9,6 +9,7 @@ import {
   DEVICES,
   DESKTOP,
   leaderId,
+  openDrawers,
   pause,
   rolesByNode,
   accessibilityViolations,
@@ -96,6 +97,9 @@ const partitionAndStop = (url: string): Promise<void> =>
       await expect.poll(async () => (await rolesByNode(page))[third], { timeout: 60_000 }).toBe("down");
       await press(page, third, "Start");
       await expect.poll(async () => (await rolesByNode(page))[third], { timeout: 60_000 }).toBe("follower");
+      await openDrawers(page, ["Break it"]);
+      const guarantees = page.getByRole("region", { name: "Guarantees" });
+      await expect.poll(() => guarantees.innerText()).toMatch(/break none.*✓ A majority elects/s);
     },
     { url, isPaused: false },
   );

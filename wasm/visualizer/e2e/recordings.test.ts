@@ -1,12 +1,14 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import {
   DESKTOP,
   PHONE,
   downloadFile,
+  drop,
   leaderId,
   openDrawers,
   rolesByNode,
@@ -74,7 +76,8 @@ test.each([
     await page.getByLabel("Recording as a file").setInputFiles(path);
     const bar = page.getByRole("region", { name: "Recording", exact: true });
     await bar.waitFor();
-    expect(await bar.innerText()).toMatch(/recording.jsonl: \d+ events of 5 nodes .* watched, not changed/);
+    expect(await bar.innerText()).toMatch(/recording.jsonl: \d+ events of 5 nodes/);
+    await expect.poll(() => bar.innerText()).toMatch(/show 1\d of 13 rules of Raft, and break none/);
     expect(await renderedState(page)).toEqual(before);
 
     // The time controls work as in a simulation.
@@ -99,23 +102,11 @@ test.each([
   }),
 );
 
-/** Drops files on the page. The keys of `files` are the file names. */
-function drop(page: Page, files: Record<string, string | Buffer>): Promise<void> {
-  return page.evaluate(
-    (files) => {
-      const dataTransfer = new DataTransfer();
-      for (const [name, bytes] of files) dataTransfer.items.add(new File([new Uint8Array(bytes)], name));
-      document.body.dispatchEvent(new DragEvent("drop", { dataTransfer, bubbles: true, cancelable: true }));
-    },
-    Object.entries(files).map(([name, content]) => [name, [...Buffer.from(content)]] as const),
-  );
-}
-
 test("a scenario is dropped on the page, in UTF-16 with Windows line ends", () =>
   withPage(DESKTOP, async (page) => {
     // Chromium itself recognises UTF-16 that has a byte-order mark.
     const text = "start 1,2,3\r\nfound 1 {1,2,3}\r\nsettle\r\n";
-    await drop(page, { "scenario.txt": Buffer.from(text, "utf16le") });
+    await drop(page, { "scenario.raft": Buffer.from(text, "utf16le") });
     const status = page.getByRole("status");
     await expect.poll(() => status.innerText()).toMatch(/This is the end of the scenario/);
     expect(await rolesByNode(page)).toEqual({ 1: "leader", 2: "follower", 3: "follower" });
@@ -137,7 +128,7 @@ test("recordings are dropped on the page, and an invalid file is rejected with t
     ];
     await drop(page, { "8.jsonl": lines.pop()!, "7.jsonl": Buffer.from(lines.join("\r\n"), "utf16le") });
     await expect.poll(() => status.innerText()).toMatch(/This is the end of the recording/);
-    expect(await rolesByNode(page)).toEqual({ 7: "candidate", 8: "follower" });
+    expect(await rolesByNode(page)).toEqual({ 7: "candidate", 8: "unknown" });
     expect(await page.getByRole("log").innerText()).toMatch(/8: overheated\.[\s\S]*7 stands for election in term 2/);
   }));
 
@@ -173,3 +164,55 @@ test.each([
     expect(await svgPage.locator("parsererror").count()).toBe(0);
   }),
 );
+
+test("the SVG of the stage has the shapes that the stage shows, at their places", () =>
+  withPage(DESKTOP, async (page) => {
+    const shapes = (shown: Page, root: string) =>
+      shown.locator(root).evaluate((svg: SVGSVGElement) =>
+        [...svg.querySelectorAll<SVGGraphicsElement>("g :is(circle, rect, path, polygon, text)")]
+          .filter((shape) => getComputedStyle(shape).display !== "none")
+          .map((shape) => {
+            const { e: x, f: y } = svg.getScreenCTM()!.inverse().multiply(shape.getScreenCTM()!);
+            const { fill, stroke, strokeLinejoin } = getComputedStyle(shape);
+            return `${shape.tagName} ${Math.round(x + 0.01)} ${Math.round(y + 0.01)} ${fill} ${stroke} ${strokeLinejoin}`;
+          }),
+      );
+    const path = join(tmpdir(), "raftbare-shapes.svg");
+    writeFileSync(path, (await downloadFile(page, "SVG of the stage")).text);
+    const onStage = await shapes(page, "svg.stage");
+    const svgPage = await page.context().newPage();
+    await svgPage.goto(pathToFileURL(path).href);
+    expect(await shapes(svgPage, "svg")).toEqual(onStage);
+  }));
+
+test("the recording of two leaders names its broken rule, shows the moment, and invents no network", () =>
+  withPage(
+    DESKTOP,
+    async (page) => {
+      await page.getByRole("button", { name: "Two leaders" }).click();
+      await drop(page, { "two.jsonl": (await downloadFile(page, "JSON lines")).text });
+      const rule = page.locator(".guarantees li", { hasText: "Election Safety" });
+      await expect.poll(() => rule.innerText()).toMatch(/^✕ Election Safety.*lead term 2/s);
+      expect(await page.locator(".headline").innerText()).toContain("is broken");
+      await rule.getByRole("button", { name: /^Go to/ }).click();
+      expect(await page.locator(".headline").innerText()).toMatch(/^Election Safety is broken/);
+      expect(await page.locator(".stage .node.leader").count()).toBe(2);
+      expect(await page.getByRole("region", { name: "Network" }).innerText()).toMatch(/^Network\s+Unknown/);
+      expect(await accessibilityViolations(page)).toEqual([]);
+    },
+    { drawers: ["Break it", "Network", "Files"] },
+  ));
+
+test("a recording that shows no rule gets no tick, and its nodes get no default state", () =>
+  withPage(
+    DESKTOP,
+    async (page) => {
+      await drop(page, { "bare.jsonl": '{"at":1,"node":1,"did":"start"}\n{"at":2,"node":2,"did":"timeout"}' });
+      const guarantees = page.getByRole("region", { name: "Guarantees" });
+      await expect.poll(() => guarantees.innerText()).toContain("nothing is checked");
+      expect(await guarantees.innerText()).not.toContain("✓");
+      const texts = await page.locator(".stage, .drawer:not([data-drawer='Break it']) :is(h2, td)").allTextContents();
+      expect(texts.join("\n")).not.toMatch(/follower|term 0|nobody|not a member|0 entries|^0$/m);
+    },
+    { drawers: ["Break it", "Node", "Logs", "Setup"] },
+  ));

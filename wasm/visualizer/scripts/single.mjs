@@ -31,6 +31,7 @@ const policy = [
   `script-src ${hash(script)} 'wasm-unsafe-eval'`,
   `style-src ${hash(style)}`,
   "img-src data:",
+  "worker-src blob:", // the checker of recordings, which is inside
   "connect-src data: 'self'", // the module, which is inside, and a running cluster
   "base-uri 'none'",
   "form-action 'none'",

@@ -3,7 +3,7 @@ import { electionRestriction } from "../src/lessons/election-restriction.js";
 import { figure8 } from "../src/lessons/figure-8.js";
 import { LESSONS } from "../src/lessons/index.js";
 import { type Lesson, stepsOf } from "../src/lessons/lesson.js";
-import { playLesson } from "../src/lessons/play.js";
+import { playLesson, startExercise } from "../src/lessons/play.js";
 import { clientView } from "../src/model/client.js";
 import { counted } from "../src/model/counts.js";
 import { stageTable } from "../src/model/stage.js";
@@ -13,10 +13,10 @@ const NUMBER = `(${NUMBERS.join("|")})`;
 
 /** The text of each step, and what the stage shows at its end. An exercise is shown at its start. */
 function scenes(lesson: Lesson) {
-  const { run, marks } = playLesson(lesson);
+  const { run: script, marks } = playLesson(lesson);
   return stepsOf(lesson).map((step, at) => {
-    const { lines, time } = marks[step === lesson.exercise ? (lesson.exercise.from ?? at) : at]!;
-    run.seek(lines, time);
+    const run = step === lesson.exercise ? startExercise(lesson) : script;
+    if (run === script) run.seek(marks[at]!.lines, marks[at]!.time);
     const plain = (text: string): string => text.replaceAll(/\[\[([^|\]]*)[^\]]*\]\]/g, "$1").toLowerCase();
     return {
       step,
@@ -24,7 +24,7 @@ function scenes(lesson: Lesson) {
       text: plain(`${step.headline} ${step.explanation}`),
       tallies: counted(step.counts ?? [], run.servers, run.moment),
       rows: stageTable(run.servers, run.moment, false).rows,
-      calls: clientView(run.moment, run.outgoing).calls.map(({ command, outcome }) => `${command} ${outcome}`),
+      calls: clientView(run.moment).calls.map(({ command, outcome }) => `${command} ${outcome}`),
     };
   });
 }

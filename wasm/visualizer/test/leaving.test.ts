@@ -8,6 +8,7 @@ import { leaders } from "./tools.js";
 vi.stubGlobal("matchMedia", () => ({ matches: false }));
 vi.stubGlobal("document", {});
 vi.stubGlobal("location", { hash: "" });
+vi.stubGlobal("history", { state: {}, replaceState() {} });
 vi.stubGlobal("fetch", () => Promise.reject(new Error("no cluster is running")));
 afterAll(() => vi.unstubAllGlobals());
 

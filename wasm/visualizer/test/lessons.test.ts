@@ -42,17 +42,11 @@ describe.each(LESSONS)("the lesson $name", (lesson) => {
 
   test("plays each step for between 0.5 and 10 seconds", () => {
     const times = marks.map(({ time }) => time);
-    for (const [at, { script, speed = 0.025 }] of steps.entries()) {
+    for (const [at, { script, speed = 0.025 }] of lesson.steps.entries()) {
       const seconds = at === 0 ? 2 : (times[at]! - times[at - 1]!) / 1e6 / speed;
-      if (script !== undefined && at < lesson.steps.length) expect(seconds, `step ${at}`).toBeGreaterThan(0.5);
+      if (script !== undefined) expect(seconds, `step ${at}`).toBeGreaterThan(0.5);
       expect(seconds, `step ${at}`).toBeLessThan(10);
     }
-  });
-
-  test("has an exercise that is not done at its beginning", () => {
-    const { lines, time } = marks[lesson.exercise.from ?? steps.length - 1]!;
-    run.seek(lines, time);
-    expect(lesson.exercise.isDone(run.moment)).toBe(false);
   });
 
   test("highlights only lines that exist in the core, and cites a section of the paper", () => {
@@ -83,7 +77,7 @@ test.each([
   ["snapshots", ["- - -", "9 9 -", "9 9 -", "9 9 -", "9 9 -", "9 9 9"]],
 ])("after each step of %s, the nodes have the values that it names", (name, values) => {
   const { run, marks } = playLesson(LESSONS.find((lesson) => lesson.name === name)!);
-  const shown = marks.slice(0, -1).map(({ lines, time }) => {
+  const shown = marks.map(({ lines, time }) => {
     run.seek(lines, time);
     const { rows } = stageTable(run.servers, run.moment, false);
     return rows.map(({ value }) => value?.replace("x = ", "") ?? "-").join(" ");

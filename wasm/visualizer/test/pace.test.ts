@@ -45,7 +45,7 @@ function playFrames(count: number): void {
 function headlineDurations(): number[] {
   const durations = new Map<string, number>();
   for (let elapsed = 0; elapsed < 30_000; elapsed += FRAME_MS) {
-    const { headline, suggests } = situation(view.value.servers, view.value.moment, branch.value.run.outgoing);
+    const { headline, suggests } = situation(view.value.servers, view.value.moment);
     if (suggests !== undefined) break;
     durations.set(headline, (durations.get(headline) ?? 0) + FRAME_MS);
     playFrames(1);

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Run } from "../src/engine/run.js";
 import { playScenario, scenarioText } from "../src/engine/scenario.js";
 import { LESSONS } from "../src/lessons/index.js";
-import { playLesson } from "../src/lessons/play.js";
+import { playLesson, startExercise } from "../src/lessons/play.js";
 import { reads } from "../src/lessons/reads.js";
 import { clientView } from "../src/model/client.js";
 import { counted } from "../src/model/counts.js";
@@ -16,7 +16,7 @@ function afterStep(step: number): Run {
 }
 
 function newestCall(run: Run): string {
-  const { node, command, outcome } = clientView(run.moment, run.outgoing).calls.at(-1)!;
+  const { node, command, outcome } = clientView(run.moment).calls.at(-1)!;
   return `${node}: ${command} ${outcome}`;
 }
 
@@ -37,11 +37,11 @@ test.each([
   [["crash 3", "read 2"], "2: read x waiting"],
   [["read 2", "crash 2", "restart 2"], "2: read x failed"],
 ])("in the exercise, %j ends with %s", (lines, call) => {
-  const run = afterStep(reads.exercise.from!);
+  const run = startExercise(reads);
   run.act(lines);
   run.runTo(run.moment.now + 500_000);
   expect(newestCall(run)).toBe(call);
-  expect(reads.exercise.isDone(run.moment)).toBe(call.endsWith("done"));
+  expect(run.isAtGoal).toBe(call.endsWith("done"));
 });
 
 test("a saved run has the same reads, and `show` is not a read in a scenario without values", () => {
@@ -52,7 +52,7 @@ test("a saved run has the same reads, and `show` is not a read in a scenario wit
 
 test("the stale read is listed after the write that it misses, and its response stays on the stage", () => {
   const run = afterStep(3);
-  const { calls, inFlight } = clientView(run.moment, run.outgoing);
+  const { calls, inFlight } = clientView(run.moment);
   expect(calls.map(({ command }) => command)).toEqual(["x = 7", "x = 8", "read 7"]);
   expect(inFlight).toEqual([{ node: 1, share: 0, text: "stale: x = 7", kind: "stale" }]);
 });

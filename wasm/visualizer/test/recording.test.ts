@@ -137,7 +137,7 @@ describe("the playback of a recording", () => {
       const { servers, moment } = viewStateOf(playback);
       expect(logTable(servers, moment.next, 24).rows).toHaveLength(4);
       expect(stageTable(servers, moment, true).rows).toHaveLength(4);
-      expect(situation(servers, moment, []).headline).not.toMatch(/undefined|NaN/);
+      expect(situation(servers, moment).headline).not.toMatch(/undefined|NaN/);
       tallies(servers, moment.receivedVotes);
     }
     playback.seek(playback.length);

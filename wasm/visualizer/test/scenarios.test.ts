@@ -23,7 +23,7 @@ describe("the scenarios of the Rust crate", () => {
       const { servers, moment } = viewStateOf(run);
       expect(logTable(servers, moment.next, 24).rows).toHaveLength(servers.length);
       expect(stageTable(servers, moment, false).rows).toHaveLength(servers.length);
-      expect(situation(servers, moment, run.outgoing).headline).not.toMatch(/undefined|NaN/);
+      expect(situation(servers, moment).headline).not.toMatch(/undefined|NaN/);
       tallies(servers, moment.receivedVotes);
     }
     run.seek(lines);

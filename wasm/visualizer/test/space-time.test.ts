@@ -355,7 +355,7 @@ describe("the descriptions", () => {
     const texts = notesBefore(run.trace, run.trace.length, 200).map(({ text }) => text);
     expect(texts.some((text) => /^\d stands for election in term 1\.$/.test(text))).toBe(true);
     expect(texts.some((text) => /^\d leads term \d\.$/.test(text))).toBe(true);
-    expect(texts.some((text) => /lost at/.test(text))).toBe(true);
+    expect(texts.some((text) => /^A message to \d was lost/.test(text))).toBe(true);
     const marks = Array.from({ length: run.trace.length }, (_, row) => markOf(run.trace, row));
     expect(new Set(marks)).toContain("timeout");
     expect(

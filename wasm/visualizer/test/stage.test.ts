@@ -1,9 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { clientLatency } from "../src/engine/client.js";
 import type { Run } from "../src/engine/run.js";
-import { playScenario, scenarioText } from "../src/engine/scenario.js";
-import { stepEvent } from "../src/engine/steps.js";
-import { clientView } from "../src/model/client.js";
 import { type Coordinates, arc, polygon, termColour } from "../src/model/geometry.js";
 import { cellColumns, indexLabels, layOut, rowY } from "../src/model/layout.js";
 import { partitionLabel } from "../src/model/partition.js";
@@ -177,48 +173,6 @@ describe("the layout", () => {
   });
 });
 
-describe("the client", () => {
-  test("sends a command, which travels, is committed, and is answered", () => {
-    const run = runningCluster(3, 500_000);
-    run.send(run.cluster.leader!, run.nextCommands()[0]!);
-    const seen: string[] = [];
-    for (let ms = 0; ms < 100; ms += 1) {
-      const { calls, inFlight } = clientView(run.moment, run.outgoing);
-      seen.push(`${calls.map(({ command, outcome }) => `${command} ${outcome}`)}; ${inFlight.map(({ text }) => text)}`);
-      runFor(run, 1);
-    }
-    expect([...new Set(seen)]).toEqual([
-      "x = 7 waiting; x = 7",
-      "x = 7 waiting; ",
-      "x = 7 waiting; done",
-      "x = 7 done; ",
-    ]);
-    expect(run.nextCommands(2)).toEqual(["x = 8", "x = 9"]);
-  });
-
-  test("shows its outgoing command after a rewind, and in a saved scenario", () => {
-    const run = runningCluster(3, 500_000);
-    run.send(run.cluster.leader!, "x = 7");
-    const { outgoing } = run;
-    while (run.moment.requests.length === 0) stepEvent(run);
-    expect(run.moment.requests[0]!.at).toBe(500_000 + clientLatency(run.moment));
-    for (const timeline of [playScenario(scenarioText(run)), run]) {
-      timeline.seekTime(505_000);
-      expect(timeline.outgoing).toEqual(outgoing);
-      timeline.seekTime(400_000);
-      expect(timeline.outgoing).toEqual([]);
-    }
-  });
-
-  test("loses a command whose node crashes before it arrives", () => {
-    const run = runningCluster(3, 500_000);
-    run.send(run.cluster.leader!, "x = 7");
-    run.cluster.crash(run.cluster.leader!);
-    runFor(run, 100);
-    expect([run.outgoing, run.moment.requests]).toEqual([[], []]);
-  });
-});
-
 describe("the value of a node", () => {
   test("is set at once in a cluster of one", () => {
     const run = runningCluster(1, 500_000);
@@ -266,7 +220,7 @@ test("the headline leads a newcomer from the first value through a crash to the 
   /** The sentences of the next simulated second, each with its suggestion. */
   const headlines = (): string[] => {
     const all = Array.from({ length: 1_000 }, () => {
-      const { headline, suggests = "" } = situation(run.servers, run.moment, run.outgoing);
+      const { headline, suggests = "" } = situation(run.servers, run.moment);
       runFor(run, 1);
       return `${headline} ${suggests}`.trimEnd();
     });
@@ -309,14 +263,14 @@ test.each<[string, string[], (run: Run) => void]>([
   while (run.moment.requests.at(-1)!.status !== "committed") run.step();
   afterCommit(run);
   for (let steps = 0; steps < 300; steps += 1) {
-    expect(situation(run.servers, run.moment, []).headline).not.toContain("x = 7");
+    expect(situation(run.servers, run.moment).headline).not.toContain("x = 7");
     run.step();
   }
 });
 
 test("the headline says at once that the leader is cut off from the majority", () => {
   const run = runningCluster(5, 500_000, { seed: 11 });
-  const headline = () => situation(run.servers, run.moment, run.outgoing, (from, to) => run.isCut(from, to)).headline;
+  const headline = () => situation(run.servers, run.moment, (from, to) => run.isCut(from, to)).headline;
   run.cluster.partition([1, 2], [3, 4, 5]);
   expect(headline()).not.toContain("cut off");
   run.cluster.partition([1, 2, 3], [4, 5]);
@@ -332,9 +286,7 @@ test.each([
   run.propose(5, ["x = 7"]);
   runFor(run, 100);
   run.act([repair]);
-  expect(situation(run.servers, run.moment, []).headline).toBe(
-    "Node 1 must catch up with the leader, which has x = 7.",
-  );
+  expect(situation(run.servers, run.moment).headline).toBe("Node 1 must catch up with the leader, which has x = 7.");
 });
 
 test("a message has no sender's badge beside a number", () => {

@@ -6,7 +6,7 @@ import { playLesson } from "../src/lessons/play.js";
 import { situation } from "../src/model/situation.js";
 import { runningCluster } from "./tools.js";
 
-const headline = (run: Run): string => situation(run.servers, run.moment, []).headline;
+const headline = (run: Run): string => situation(run.servers, run.moment).headline;
 
 /** The run in which nodes 2 and 3 have just refused node 5, which lacks the committed x = 8. */
 function afterRefusal(): Run {
@@ -32,7 +32,7 @@ test.each([
   ["Leader Completeness is broken: node 5 leads without x = 8, which was committed at index 3.", incompleteLeader],
   [
     "State Machine Safety is broken: node 5 commits x = 6 at index 2, where an entry of term 2 was committed.",
-    () => playLesson(electionRestriction).run,
+    () => playLesson(electionRestriction).run.fork(),
   ],
 ])("the headline and the events say: %s", (sentence, start) => {
   const run = start();

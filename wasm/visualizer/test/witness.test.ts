@@ -33,7 +33,7 @@ describe("the lesson on the witness", () => {
     ["as it is played", run],
     ["as a recording", recording],
   ])("shows the position and status of the witness at each step, %s", (_, timeline) => {
-    const shown = marks.slice(2, -1).map(({ time }) => {
+    const shown = marks.slice(2).map(({ time }) => {
       timeline.seekTime(time);
       const { witnessed, cells, snapshot } = logTable(timeline.servers, new Map(), 24).rows[2]!;
       expect([cells.size, snapshot]).toEqual([0, 0]);

@@ -1,42 +1,64 @@
+// The client of a simulated run. All that it does is in the lines of the run, so links, files and rewinds have it:
+//
+//   #: client propose 2 x%3D8   sends commands to node 2. They arrive with the line `propose 2 1`
+//   #: client read 2            sends a read. It arrives with the line `read 2`; likewise `show`
+//   #: client lost              the oldest request arrives at a node that is down
+//   #: client refused x%3D8     names the commands that the line before has proposed in vain
+
 import { type Cluster, formatPosition } from "raftbare/simulator";
 import type { Commands } from "./commands.js";
-import type { Moment } from "./moment.js";
-
-/** A command on its way from the client to a node. */
-export interface Outgoing {
-  readonly to: number;
-  readonly command: string;
-  readonly arrivesAt: number;
-}
+import type { Moment, Outgoing } from "./moment.js";
 
 /** Values begin above most node IDs and terms, so that nobody confuses them. */
-const FIRST_VALUE = 7;
+export const FIRST_VALUE = 7;
 
 /** The time that a command takes from the client to a node, and an answer back. */
 export function clientLatency({ settings }: Pick<Moment, "settings">): number {
   return settings.latency[1];
 }
 
-/** Commands that set `x` to the values after the newest of the earlier commands. */
-export function nextCommands(earlier: Iterable<string>, count: number): string[] {
-  const [, last] = /^x = (\d{1,9})$/.exec([...earlier].at(-1) ?? "") ?? [];
-  const first = last === undefined ? FIRST_VALUE : Number(last) + 1;
-  return Array.from({ length: count }, (_, at) => `x = ${first + at}`);
+/** The line with which the client sends a request. */
+export function sendingLine(verb: Outgoing["verb"], to: number, commands: readonly string[] = []): string {
+  return ["#: client", verb, to, ...commands.map(encodeURIComponent)].join(" ");
+}
+
+/** The line with which a request reaches a running node. */
+export function arrivalLine({ verb, to, commands }: Outgoing): string {
+  return verb === "propose" ? `propose ${to} ${commands.length}` : `${verb} ${to}`;
+}
+
+/** Whether a line only names the commands of the line before it. No moment lies between the two. */
+export function isNaming(line: string): boolean {
+  return /^#: (command|client refused) /.test(line);
+}
+
+/** Lets the oldest request arrive at its time. */
+export function deliver(cluster: Cluster<unknown>, request: Outgoing): void {
+  const at = Math.max(request.arrivesAt, cluster.time);
+  if (cluster.state.outline.get(request.to) === undefined) cluster.act("#: client lost", at);
+  else if (request.verb === "propose") propose(cluster, request.to, request.commands, at);
+  else cluster.act(arrivalLine(request), at);
 }
 
 /** Proposes commands together, and records their texts. */
-export function propose(cluster: Cluster<unknown>, node: number, commands: readonly string[]): void {
-  const details = cluster.act(`propose ${node} ${commands.length}`)?.played.details;
+export function propose(cluster: Cluster<unknown>, node: number, commands: readonly string[], at?: number): void {
+  const details = cluster.act(`propose ${node} ${commands.length}`, at)?.played.details;
   const first = details?.find((event) => event.type === "answered")?.positions[0];
-  if (first === undefined || first.index === 0n) return;
-  for (const [at, command] of commands.entries()) {
-    const position = formatPosition({ term: first.term, index: first.index + BigInt(at) });
-    cluster.act(`#: command ${position} ${encodeURIComponent(command)}`);
+  const texts = commands.map(encodeURIComponent);
+  if (first === undefined || first.index === 0n) return void cluster.act(`#: client refused ${texts.join(" ")}`);
+  for (const [offset, text] of texts.entries()) {
+    const position = formatPosition({ term: first.term, index: first.index + BigInt(offset) });
+    cluster.act(`#: command ${position} ${text}`);
   }
 }
 
 /** How the stage names a read that has no result. */
 export const READ_LABEL = "read x";
+
+/** How the stage names a request on its way. Of a batch, it names the first command. */
+export function outgoingLabel({ commands }: Outgoing): string {
+  return commands[0] ?? READ_LABEL;
+}
 
 /**
  * The read that a line starts. `read 1` calls `read_index`, and `show 1` takes the node's state as it is. Scenarios
@@ -46,24 +68,6 @@ export function parseRead(line: string, commands: Commands): { node: number; use
   const [, verb, node] = /^(read|show) (\d+)$/.exec(line) ?? [];
   if (verb === undefined || (verb === "show" && commands.size === 0)) return undefined;
   return { node: Number(node), usesReadIndex: verb === "read" };
-}
-
-/**
- * The requests that the client has sent and that arrive later in the known history. Of a batch, only the first command.
- */
-export function knownOutgoing({ history, state }: Cluster<unknown>): Outgoing[] {
-  const outgoing: Outgoing[] = [];
-  const end = history.countUntil(state.now + clientLatency(state));
-  for (let line = state.lines; line < end; line += 1) {
-    const read = parseRead(history.line(line), state.commands);
-    if (read !== undefined) outgoing.push({ to: read.node, command: READ_LABEL, arrivesAt: history.at(line) });
-    const [, to] = /^propose (\d+)/.exec(history.line(line)) ?? [];
-    if (to === undefined || line + 1 === end) continue;
-    const [, encoded] = /^#: command \S+ (\S+)/.exec(history.line(line + 1)) ?? [];
-    if (encoded === undefined) continue;
-    outgoing.push({ to: Number(to), command: decodeURIComponent(encoded), arrivesAt: history.at(line) });
-  }
-  return outgoing;
 }
 
 /** Records the commands that a node has committed, because a snapshot no longer shows them. */

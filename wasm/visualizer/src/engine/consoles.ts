@@ -63,7 +63,9 @@ export class BoardConsole {
     const isChanged = now !== this.#shown;
     this.#shown = now;
     const did = isNew || / starts in term /.test(line) ? "start" : "note";
-    return [{ at, node: this.#id, did, to: undefined, text, now: isChanged || isNew ? now : undefined }];
+    return [
+      { at, node: this.#id, did, to: undefined, text, now: isChanged || isNew ? now : undefined, hidesVote: true },
+    ];
   }
 
   /** Handles a line. Returns the text of its event, or `undefined` if the line says nothing new. */

@@ -79,6 +79,8 @@ export class Incoming {
   /** The events that are held back for reordering, with their times of arrival. */
   #waiting: { readonly event: Event; readonly since: number }[] = [];
   #last = 0;
+  /** The place of the next event. `undefined` before the first partition: those lines only summarize the past. */
+  #place: number | undefined;
 
   /** Handles a chunk of text that arrived at a time in milliseconds. */
   push(text: string, now: number): void {
@@ -86,9 +88,20 @@ export class Incoming {
     this.#rest = lines.pop()!;
     for (const line of lines) {
       const { cut } = JSON.parse(line) as { cut?: readonly number[] };
-      if (cut === undefined) this.#waiting.push({ event: readEvent(line, this.#known), since: now });
-      else this.cut = new Set(cut);
+      if (cut === undefined) {
+        this.#waiting.push({ event: this.#read(line), since: now });
+      } else {
+        this.cut = new Set(cut);
+        this.#place ??= 0;
+      }
     }
+  }
+
+  #read(json: string): Event {
+    const event = readEvent(json, this.#known);
+    if (this.#place === undefined) return event;
+    this.#place += 1;
+    return { ...event, source: { json, place: this.#place } };
   }
 
   /** Returns the events that are due, with times relative to the first event. */

@@ -1,8 +1,10 @@
 import type { ClusterState, Flight, Observer, ScriptEvent, Step } from "raftbare/simulator";
 import { recordCommitted } from "./client.js";
-import { type Moment, NO_ANNOTATIONS, type Annotations, momentOf } from "./moment.js";
+import { type Task, judge } from "./goal.js";
+import { type Moment, NO_ANNOTATIONS, type Annotations, annotationsOf, momentOf } from "./moment.js";
 import { narrate } from "./narrate.js";
 import { addNote } from "./notes.js";
+import { followClient } from "./outgoing.js";
 import { followReads } from "./reads.js";
 import { recordActions, recordEvent, recordRequest, refreshRequests } from "./record.js";
 import type { Trace } from "./trace.js";
@@ -10,14 +12,19 @@ import { explainViolation, violationText } from "./violations.js";
 import { traceStep } from "./trace-step.js";
 
 /** Writes the annotations of a cluster, and adds its steps to a trace. */
-export function observe(trace: Trace): Observer<Annotations> {
-  return { initial: NO_ANNOTATIONS, next: afterStep, record: (step) => traceStep(trace, step) };
+export function observe(trace: Trace, task?: Task): Observer<Annotations> {
+  return {
+    initial: NO_ANNOTATIONS,
+    next: (annotations, step, state) => afterStep(annotations, step, state, task),
+    record: (step) => traceStep(trace, step),
+  };
 }
 
 /** The annotations after a step. */
-function afterStep(annotations: Annotations, step: Step, state: Readonly<ClusterState>): Annotations {
+function afterStep(annotations: Annotations, step: Step, state: Readonly<ClusterState>, task?: Task): Annotations {
   const isCommand = step.line.startsWith("#: command");
-  if (!isCommand && (step.line.startsWith("#") || step.line === "")) return annotations;
+  const isVerb = !step.line.startsWith("#") && step.line !== "";
+  if (!isVerb && !isCommand && !step.line.startsWith("#: client")) return annotations;
   const copy: Annotations = {
     ...annotations,
     counts: { ...annotations.counts },
@@ -29,15 +36,15 @@ function afterStep(annotations: Annotations, step: Step, state: Readonly<Cluster
   // Everything is noted at the line that was played, not at the next one.
   const moment = momentOf(state, copy);
   moment.lines = step.place;
-  if (!isCommand) follow(moment, step);
+  followClient(moment, step);
+  if (isVerb) follow(moment, step);
   for (const [id, node] of moment.outline) {
     // A cluster of one node can commit a command before the line with its text is played.
     if (isCommand || node?.commitIndex !== step.before.outline.get(id)?.commitIndex) recordCommitted(moment, id);
   }
   followReads(moment, step);
-  const { counts, receivedVotes, next, requests, reads, committed, notes, executed, nodeEvents, records, flaw } =
-    moment;
-  return { counts, receivedVotes, next, requests, reads, committed, notes, executed, nodeEvents, records, flaw };
+  if (task !== undefined) judge(task, moment);
+  return annotationsOf(moment);
 }
 
 function follow(moment: Moment, step: Step): void {
@@ -47,9 +54,15 @@ function follow(moment: Moment, step: Step): void {
   const [verb, , flaw] = line.split(" ");
   if (verb === "flaw") moment.flaw = flaw === "-" ? undefined : flaw;
   narrate(moment, step);
+  if (verb === "cut" || verb === "mend") moment.hasCutLinks = hasCutLinks(moment);
   refreshRequests(moment, before.outline);
   const violation = played.failure?.violation;
   if (violation !== undefined) addNote(moment, "broken", [], violationText(violation, moment.commands));
+}
+
+function hasCutLinks({ outline, world }: Moment): boolean {
+  const ids = [...outline.keys()].map(BigInt);
+  return ids.some((from) => ids.some((to) => from !== to && world.isCut(from, to)));
 }
 
 function recordNextIndex(moment: Moment, { from, to, payload }: Flight): void {

@@ -10,11 +10,12 @@ import {
   type ServerState,
   parseLog,
 } from "raftbare/simulator";
+import type { Findings, Violation } from "./findings.js";
 import { arrivalOfLost } from "./flight.js";
 import { type ReceivedVotes, type Note, startMoment } from "./moment.js";
 import { type Event, parseNode, payloadOf, withGrant } from "./recording.js";
 import { MAX_NOTES } from "./notes.js";
-import type { VisibleMoment, Timeline } from "./timeline.js";
+import type { Timeline, Unknown, VisibleMoment } from "./timeline.js";
 import { type MessageKind, type NodeStatus, Trace } from "./trace.js";
 import { END } from "./witness.js";
 
@@ -25,7 +26,7 @@ const MAX_ROWS = 5_000;
 const UNKNOWN = { next: undefined, isAsynchronous: false, waitingWrites: 0, applied: 0n } as const;
 
 /** Describes the newest rows before a row. */
-export type Describer = (trace: Trace, rows: number, max: number) => Note[];
+export type Describer = (trace: Trace, rows: number, max: number) => readonly Note[];
 
 interface Cached {
   readonly lines: number;
@@ -36,8 +37,9 @@ interface Cached {
 /** A read-only timeline that plays a recording. Each line is one recorded event. */
 export class Playback implements Timeline {
   readonly trace = new Trace();
-  readonly broken = [];
-  readonly outgoing = [];
+  readonly first = { lines: 0, time: 0 };
+  /** `undefined` until the recording is checked. */
+  findings: Findings | undefined;
   readonly #events: Event[] = [];
   readonly #describe: Describer;
   readonly #noActions = noActions();
@@ -48,6 +50,9 @@ export class Playback implements Timeline {
   readonly #durable = new Map<number, { readonly line: number; readonly index: number }[]>();
   /** The nodes whose state is known. */
   readonly #nodesWithState = new Set<number>();
+  /** The nodes whose states leave out their votes. */
+  readonly #nodesWithoutVote = new Set<number>();
+  #hasMessages = false;
   #ids: readonly number[] = [];
   #lines = 0;
   #now = 0;
@@ -67,6 +72,8 @@ export class Playback implements Timeline {
       const { at, node, did, to, text } = event;
       const now = event.now === undefined ? undefined : withGrant(event.now, event.alone);
       if (event.witness) this.trace.witnesses.add(node);
+      if (event.hidesVote) this.#nodesWithoutVote.add(node);
+      if (did === "receive") this.#hasMessages = true;
       const isKnown = this.#nodesWithState.has(node);
       const state = now === undefined ? (isKnown ? undefined : inferStatus(event)) : { ...parseNode(now)!, now };
       this.trace.add({ at, node, did, to, text, state }, line);
@@ -82,6 +89,14 @@ export class Playback implements Timeline {
     }
     this.#ids = [...this.trace.nodes].sort((one, other) => one - other);
     this.#cached = undefined;
+  }
+
+  get events(): readonly Event[] {
+    return this.#events;
+  }
+
+  get broken(): readonly Violation[] {
+    return this.findings?.broken ?? [];
   }
 
   get length(): number {
@@ -105,7 +120,8 @@ export class Playback implements Timeline {
   }
 
   get moment(): VisibleMoment {
-    return { ...this.#reconstruct().moment, now: this.#now };
+    const broken = this.broken.filter(({ line }) => line < this.#lines);
+    return { ...this.#reconstruct().moment, now: this.#now, broken };
   }
 
   get servers(): readonly ServerState[] {
@@ -152,6 +168,7 @@ export class Playback implements Timeline {
       now: this.#now,
       outline: new Map(servers.map(({ id, node }) => [Number(id), node && outlineOf(node)])),
       witnesses: this.trace.witnesses,
+      unknown: this.#unknown(rows),
       flights: this.#flights(rows),
       receivedVotes: this.#receivedVotes(servers, rows),
       notes: this.#describe(this.trace, rows, MAX_NOTES),
@@ -160,8 +177,22 @@ export class Playback implements Timeline {
     return this.#cached;
   }
 
-  #server(id: number, rows: number): ServerState {
+  #unknown(rows: number): Unknown {
+    const roles = this.#ids.filter((id) => this.#stateRow(id, rows) === undefined);
+    const logs = this.#ids.filter((id) => roles.includes(id) || !this.#nodesWithState.has(id));
+    const votes = new Set([...logs, ...this.#nodesWithoutVote]);
+    return { roles: new Set(roles), logs: new Set(logs), votes, messages: !this.#hasMessages };
+  }
+
+  /** The row with the state of a node. A state from before its last start is outdated. */
+  #stateRow(id: number, rows: number): number | undefined {
     const row = this.trace.stateBefore(id, rows);
+    const start = this.#powerChanges.get(id)?.findLast(({ line, isUp }) => isUp && line < this.#lines);
+    return row !== undefined && this.trace.line(row) >= (start?.line ?? 0) ? row : undefined;
+  }
+
+  #server(id: number, rows: number): ServerState {
+    const row = this.#stateRow(id, rows);
     const text = row === undefined ? undefined : parseNode(this.trace.text(row));
     const status: NodeStatus = row === undefined ? { role: "follower", term: 0, commit: 0 } : this.trace.state(row);
     const log =

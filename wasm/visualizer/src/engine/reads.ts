@@ -10,24 +10,30 @@ const MAX_READS = 12;
 export function followReads(moment: Moment, { line, played }: Step): void {
   const started = parseRead(line, moment.commands);
   if (started !== undefined) {
-    moment.counts.requests += 1;
-    const read: Read = {
-      number: moment.counts.requests,
-      node: started.node,
-      token: started.usesReadIndex ? played.details.find((event) => event.type === "answered")?.text : undefined,
-      confirmedBy: [started.node],
-      status: "waiting",
-      requiredIndex: moment.committed.at(-1)?.index ?? 0,
-      value: undefined,
-      since: moment.now,
-    };
-    moment.reads = newest(moment.reads, read, MAX_READS);
+    const token = started.usesReadIndex ? played.details.find((event) => event.type === "answered")?.text : undefined;
+    startRead(moment, started.node, token);
   }
   if (moment.reads.some(({ status }) => status === "waiting")) {
     moment.reads = moment.reads.map((read) =>
       read.status === "waiting" ? advance(moment, withConfirmations(read, played)) : read,
     );
   }
+}
+
+/** Records a read that has arrived at a node, or at one that is down. */
+export function startRead(moment: Moment, node: number, token: string | undefined): void {
+  moment.counts.requests += 1;
+  const read: Read = {
+    number: moment.counts.requests,
+    node,
+    token,
+    confirmedBy: [node],
+    status: "waiting",
+    requiredIndex: moment.committed.at(-1)?.index ?? 0,
+    value: undefined,
+    since: moment.now,
+  };
+  moment.reads = newest(moment.reads, read, MAX_READS);
 }
 
 /** Counts replies as `read_status` does: they need the token's term, and at least its sequence number. */

@@ -15,12 +15,22 @@ export interface Event {
   readonly text: string;
   /** The node after the event, in the notation. */
   readonly now: string | undefined;
+  /** Whether `now` leaves the vote open. */
+  readonly hidesVote?: true;
   /** The index of the last entry on the disk, if it is known. */
   readonly durable?: number | undefined;
   /** Whether the node is a witness. Only events with `now` say so. */
   readonly witness?: true | undefined;
   /** The leader that holds this witness's grant to commit without the other server. Only set together with `now`. */
   readonly alone?: number | undefined;
+  /** The event as its node wrote it, for the checker. An event that the page has pieced together has none. */
+  readonly source?: Source;
+}
+
+/** A JSON object of a recording, and its place among all of them. The order of a node's events matters to the checker. */
+export interface Source {
+  readonly json: string;
+  readonly place: number;
 }
 
 /** A node in the notation: `2 follower t1 vote 1 commit 0 snapshot {1,2} log 0/0[]`. */
@@ -97,7 +107,8 @@ export function parseRecording(text: string): Event[] {
     number += 1;
     if (line === "") continue;
     try {
-      for (const object of objectsOf(line.trimStart())) events.push(readEvent(object, known));
+      for (const json of objectsOf(line.trimStart()))
+        events.push({ ...readEvent(json, known), source: { json, place: events.length } });
     } catch (error) {
       throw new SyntaxError(`line ${number}: ${error instanceof Error ? error.message : error}`);
     }

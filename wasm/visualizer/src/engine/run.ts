@@ -1,17 +1,20 @@
 import { Cluster, type ServerState } from "raftbare/simulator";
-import { type Outgoing, knownOutgoing, nextCommands, propose, clientLatency } from "./client.js";
-import { type Moment, type Annotations, momentOf } from "./moment.js";
+import { FIRST_VALUE, deliver, isNaming, propose, sendingLine } from "./client.js";
+import { type Goal, type Mark, type Task, holds } from "./goal.js";
+import { type Moment, type Annotations, type Outgoing, momentOf } from "./moment.js";
 import { isEvent } from "./steps.js";
 import { observe } from "./observer.js";
 import type { Timeline } from "./timeline.js";
 import { Trace } from "./trace.js";
 
-/** A simulated cluster, its annotations, and the trace of its nodes. */
+/** A simulated cluster, its client, its annotations, and the trace of its nodes. */
 export class Run implements Timeline {
   readonly cluster: Cluster<Annotations>;
   readonly trace: Trace;
-  /** Commands that the client has sent, and that have not yet become lines. */
-  #sent: readonly Outgoing[] = [];
+  /** The goal of an exercise. Such a run cannot be rewound to before its start. */
+  #task: Task | undefined;
+  /** The time at which a script ends. Such a run gets no more lines: to act, fork it. */
+  #closedAt: number | undefined;
 
   /** Without arguments, a run without nodes. The cluster must be observed by {@link observe} with the same trace. */
   constructor(trace = new Trace(), cluster = new Cluster({ nodes: 0 }, observe(trace))) {
@@ -44,9 +47,20 @@ export class Run implements Timeline {
     return this.cluster.state.world.servers;
   }
 
-  get outgoing(): readonly Outgoing[] {
-    const sentUntil = this.cluster.time + clientLatency(this.cluster.state);
-    return [...knownOutgoing(this.cluster), ...this.#sent.filter(({ arrivesAt }) => arrivesAt <= sentUntil)];
+  get first(): Mark {
+    if (this.#task !== undefined) return this.#task.start;
+    // The lines before the first node only choose the settings.
+    return this.trace.length === 0 ? { lines: 0, time: 0 } : { lines: this.trace.line(0) + 1, time: this.trace.at(0) };
+  }
+
+  /** Whether the next line can be the user's, without a fork. */
+  get isOpen(): boolean {
+    return this.isAtEnd && this.#closedAt === undefined;
+  }
+
+  /** Whether the goal holds at the shown moment. */
+  get isAtGoal(): boolean {
+    return this.#task !== undefined && holds(this.#task, this.moment);
   }
 
   get length(): number {
@@ -54,11 +68,13 @@ export class Run implements Timeline {
   }
 
   get end(): number {
-    return this.history.end;
+    return this.#closedAt ?? this.history.end;
   }
 
   get nextAt(): number | undefined {
-    return this.cluster.nextAt;
+    if (this.isAtEnd && !this.isOpen) return undefined;
+    const request = this.#arriving(this.cluster.nextAt ?? Infinity);
+    return request === undefined ? this.cluster.nextAt : Math.max(request.arrivesAt, this.cluster.time);
   }
 
   isCut(from: number, to: number): boolean {
@@ -71,7 +87,7 @@ export class Run implements Timeline {
 
   /** Plays lines at the present time. To act in the past, fork first: the trace only grows. */
   act(lines: readonly string[]): void {
-    if (!this.isAtEnd) throw new Error("the past is fixed; fork first");
+    if (!this.isOpen) throw new Error("the past is fixed; fork first");
     for (const line of lines) this.cluster.act(line);
   }
 
@@ -82,51 +98,89 @@ export class Run implements Timeline {
 
   /** The next `count` commands of the client. */
   nextCommands(count = 1): string[] {
-    return nextCommands([...this.cluster.state.commands.values(), ...this.#sent.map(({ command }) => command)], count);
+    const first = (this.cluster.observed.highestValue ?? FIRST_VALUE - 1) + 1;
+    return Array.from({ length: count }, (_, at) => `x = ${first + at}`);
   }
 
   /** Proposes commands at a node now. */
   propose(node: number, commands: readonly string[]): void {
+    // The line could be taken for the arrival of a request that is due.
+    for (let due = this.#arriving(this.cluster.time); due; due = this.#arriving(this.cluster.time))
+      deliver(this.cluster, due);
     propose(this.cluster, node, commands);
   }
 
-  /** Lets the client send a command, which takes its time to arrive. */
-  send(to: number, command: string): void {
-    this.#sent = [...this.#sent, { to, command, arrivesAt: this.cluster.time + clientLatency(this.cluster.state) }];
+  /** Lets the client send commands, which take their time to arrive. */
+  send(to: number, ...commands: string[]): void {
+    this.act([sendingLine("propose", to, commands)]);
   }
 
-  /** Runs up to the arrival of the client's next command, if that is due until a time. Returns whether it is. */
-  #deliverUntil(time: number): boolean {
-    const [first, ...others] = this.#sent;
-    if (first === undefined || first.arrivesAt > time) return false;
-    this.#sent = others;
-    this.cluster.runUntil(first.arrivesAt);
-    const isUp = this.cluster.state.outline.get(first.to) !== undefined;
-    if (isUp && this.isAtEnd) this.propose(first.to, [first.command]);
-    return true;
+  /** The client's oldest request, if it is due until a time. Known lines contain its arrival. */
+  #arriving(until: number): Outgoing | undefined {
+    const [oldest] = this.cluster.observed.outgoing;
+    return oldest !== undefined && oldest.arrivesAt <= until && this.isOpen && !this.isOver ? oldest : undefined;
   }
 
   step(): boolean {
-    return this.#deliverUntil(this.nextAt ?? Infinity) || this.cluster.step() !== undefined;
+    if (this.nextAt === undefined) return false;
+    // At the same time, the nodes come first.
+    const request = this.#arriving((this.cluster.nextAt ?? Infinity) - 1);
+    if (request === undefined) this.cluster.step();
+    else deliver(this.cluster, request);
+    while (this.#isInsideProposal(this.cluster.state.lines)) this.cluster.step();
+    return true;
   }
 
   runTo(wanted: number): void {
-    while (this.#deliverUntil(wanted));
-    this.cluster.runUntil(wanted);
+    const time = Math.min(wanted, this.#closedAt ?? Infinity);
+    if (!this.isAtEnd) this.cluster.runUntil(Math.min(time, this.history.end));
+    for (let request = this.#arriving(time); request !== undefined; request = this.#arriving(time)) {
+      this.cluster.runUntil(request.arrivesAt);
+      deliver(this.cluster, request);
+    }
+    this.cluster.runUntil(time);
   }
 
-  seek(lines: number, time?: number): void {
-    this.cluster.seekLine(lines, time);
+  seek(lines: number, time = 0): void {
+    const { first } = this;
+    let wanted = Math.max(lines, first.lines);
+    while (this.#isInsideProposal(wanted)) wanted += 1;
+    this.cluster.seekLine(wanted, Math.max(time, first.time));
   }
 
   seekTime(wanted: number): void {
-    this.cluster.seek(wanted);
+    const time = Math.max(wanted, this.first.time);
+    this.cluster.seek(Math.min(time, this.history.end));
+    this.runTo(time);
   }
 
-  /** An independent run with the same past up to here. */
+  /** Whether the commands of the last line lack their texts after this many lines. */
+  #isInsideProposal(lines: number): boolean {
+    return lines < this.length && isNaming(this.history.line(lines));
+  }
+
+  /** Ends the run at the present time, with all lines of that time. */
+  close(): void {
+    this.runTo(this.cluster.time);
+    this.#closedAt = this.cluster.time;
+  }
+
+  /** An independent run with the same past up to here, and the same goal. */
   fork(): Run {
+    return this.#fork(this.#task);
+  }
+
+  /** A fork that begins here, and has a goal. */
+  withGoal(goal: Goal): Run {
+    const { lines, now, counts } = this.moment;
+    return this.#fork({ goal, start: { lines, time: now, requests: counts.requests } });
+  }
+
+  #fork(task: Task | undefined): Run {
     const trace = this.trace.fork(this.cluster.state.lines);
-    return new Run(trace, this.cluster.fork(observe(trace)));
+    const fork = new Run(trace, this.cluster.fork(observe(trace, task)));
+    fork.#task = task;
+    return fork;
   }
 
   /** A copy for looking ahead. Unlike a fork, it keeps the known future up to a time, and omits the trace of the past. */
@@ -137,8 +191,7 @@ export class Run implements Timeline {
     const copy = new Run(trace, this.cluster.fork(observe(trace)));
     const end = history.countUntil(until);
     for (let line = lines; line < end; line += 1) copy.cluster.act(history.line(line), history.at(line));
-    copy.seek(lines, now);
-    copy.#sent = this.#sent;
+    copy.cluster.seekLine(lines, now);
     return copy;
   }
 

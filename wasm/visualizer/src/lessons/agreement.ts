@@ -1,6 +1,7 @@
 import commit from "core:node/leader.rs/commit_index_of";
 import propose from "core:node/leader.rs/propose";
 import { waitForClient, cluster, crash, delay, send, until, wait } from "./cues.js";
+import { getsCommitted } from "./goals.js";
 import type { Lesson } from "./lesson.js";
 import { allAre, allHave, has, isReplicated, isSending, reach } from "./conditions.js";
 
@@ -82,7 +83,7 @@ export const agreement: Lesson = {
     headline: "Your turn: switch a node on again, so that x = 9 succeeds.",
     explanation: "Each row ends with a power button.",
     counts: [{ entry: "x = 9", knownTo: 2 }],
-    isDone: allAre("committed"),
-    done: "The node has caught up, and two of three have x = 9.",
+    goal: getsCommitted("x = 9"),
+    done: "A node has caught up, so a majority has x = 9.",
   },
 };

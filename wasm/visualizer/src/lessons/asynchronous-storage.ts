@@ -5,6 +5,7 @@ import persisted from "core:node/storage.rs/handle_log_persisted";
 import take from "core:unstored_writes.rs/take_acknowledgement";
 import type { Moment } from "../engine/moment.js";
 import { waitForClient, cluster, crash, freezeDisk, options, restart, send, settings, until, wait } from "./cues.js";
+import { getsCommitted } from "./goals.js";
 import type { Lesson } from "./lesson.js";
 import { allAre, has, node } from "./conditions.js";
 
@@ -115,7 +116,7 @@ export const asynchronousStorage: Lesson = {
     drawer: "Node",
     speed: 0.05,
     code: { excerpt: acknowledge, lines: ["unstored.hold_acknowledgement"] },
-    isDone: allAre("committed"),
-    done: "Two of three disks have it. The last one can take as long as it likes.",
+    goal: getsCommitted("x = 10"),
+    done: "Two of three disks are enough. The last one can take as long as it likes.",
   },
 };

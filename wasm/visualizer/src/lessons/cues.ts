@@ -2,7 +2,7 @@
 
 import { ClusterConfig, type ClusterOptions, type Flight, type NodeOptions, type Settings } from "raftbare/simulator";
 import { newCluster } from "../engine/new-cluster.js";
-import { clientLatency } from "../engine/client.js";
+import { clientLatency, sendingLine } from "../engine/client.js";
 import type { Moment } from "../engine/moment.js";
 import type { Run } from "../engine/run.js";
 
@@ -76,24 +76,24 @@ export const waitForClient: Cue = (run) => run.runTo(run.moment.now + clientLate
 /** The client sends a command, or this number of its next ones. Waits until they have arrived. */
 export function send(to: number, what: `x = ${number}` | number): Cue {
   return (run) => {
+    run.send(to, ...(typeof what === "number" ? run.nextCommands(what) : [what]));
     waitForClient(run);
-    run.propose(to, typeof what === "number" ? run.nextCommands(what) : [what]);
   };
 }
 
 /** The client sends a read, for which the node calls `read_index`. Waits until it has arrived. */
 export function read(to: number): Cue {
   return (run) => {
+    run.act([sendingLine("read", to)]);
     waitForClient(run);
-    run.act([`read ${to}`]);
   };
 }
 
 /** Like {@link read}, but the node answers at once, from its own state. */
 export function readLocally(to: number): Cue {
   return (run) => {
+    run.act([sendingLine("show", to)]);
     waitForClient(run);
-    run.act([`show ${to}`]);
   };
 }
 

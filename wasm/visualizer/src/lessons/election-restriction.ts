@@ -1,19 +1,24 @@
 import vote from "core:node/follower.rs/handle_request_vote_call";
 import takeOver from "core:node/follower.rs/take_over";
 import commit from "core:node/leader.rs/commit_index_of";
+import { LogPosition } from "raftbare/simulator";
 import type { Moment } from "../engine/moment.js";
 import { waitForClient, crash, flaw, fromDisks, named, restart, send, settings, timeOut, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
-import { allAre, has, lastTerms, node } from "./conditions.js";
+import { allAre, has, lastTerms } from "./conditions.js";
 
 const COUNTS = [{ entry: "x = 8" }, { votesFor: 5 }];
 
-/** Node 5 has tried again under the rule: it leads, or all running nodes have heard its request in a later term. */
+/** Node 5 has tried again under the rule: it leads, or all running nodes have heard its request, and one has refused it. */
 function hasTriedAgain(moment: Moment): boolean {
-  const term = node(moment, 5)?.currentTerm ?? 0n;
-  const hasHeard = (id: number): boolean => (node(moment, id)?.currentTerm ?? term) === term;
-  const isRejected = has("candidate", 5)(moment) && term > 3n && [1, 2, 3, 4].every(hasHeard);
-  return moment.flaw === undefined && (isRejected || has("leader", 5)(moment));
+  const candidate = moment.outline.get(5);
+  if (candidate === undefined || moment.flaw !== undefined) return false;
+  const others = [1, 2, 3, 4].flatMap((id) => moment.outline.get(id) ?? []);
+  const isRefused =
+    candidate.currentTerm > 3n &&
+    others.every(({ currentTerm }) => currentTerm === candidate.currentTerm) &&
+    others.some(({ lastPosition }) => LogPosition.compare(lastPosition, candidate.lastPosition) > 0);
+  return candidate.role === "leader" || (candidate.role === "candidate" && isRefused);
 }
 
 export const electionRestriction: Lesson = {
@@ -113,7 +118,7 @@ export const electionRestriction: Lesson = {
     drawer: "Node",
     speed: 0.01,
     code: { excerpt: vote, lines: ["is_up_to_date"] },
-    isDone: hasTriedAgain,
+    goal: { isReached: hasTriedAgain },
     done: "Node 5 cannot win until it has x = 8.",
   },
 };

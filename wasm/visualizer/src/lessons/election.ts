@@ -87,7 +87,7 @@ export const election: Lesson = {
     nodes: [3],
     drawer: "Node",
     code: { excerpt: startElection, lines: ["self.enter_term(", "RoleState::Candidate("] },
-    isDone: has("leader", 3),
+    goal: { isReached: has("leader", 3) },
     done: "Node 3 began a higher term, and a majority voted for it.",
   },
 };

@@ -162,8 +162,10 @@ export const figure8: Lesson = {
     drawer: "Messages",
     speed: 0.01,
     code: { excerpt: commit, lines: ["index < leader.term_start()", "self.commit_index.max(index)"] },
-    isDone: (moment) => stillLeads(moment) && commits(1, 4)(moment),
-    isLost: (moment) => !stillLeads(moment),
+    goal: {
+      isReached: (moment) => stillLeads(moment) && commits(1, 4)(moment),
+      isLost: (moment) => !stillLeads(moment),
+    },
     done: "A majority now ends with term 4, and would refuse node 5. So that entry is committed, and x = 7 with it.",
   },
 };

@@ -15,6 +15,16 @@ function voters(moment: Moment): string {
   return leader.commitIndex < leader.log.lastPosition.index ? "" : [...config.voters].join();
 }
 
+/** A leader has committed a list of members without this node, and has not proposed to add it again. */
+function isRemoved(moment: Moment, member: bigint): boolean {
+  return nodesWithRole(moment, "leader").some((id) => {
+    const { log, commitIndex, currentTerm } = node(moment, id)!;
+    const committed = log.getPositionAndConfig(commitIndex)?.config;
+    const isCurrent = log.entries.getTerm(commitIndex) === currentTerm;
+    return isCurrent && committed?.contains(member) === false && !log.latestConfig.contains(member);
+  });
+}
+
 export const jointConsensus: Lesson = {
   name: "joint-consensus",
   title: "Changing the members",
@@ -86,7 +96,7 @@ export const jointConsensus: Lesson = {
     drawer: "Setup",
     nodes: [5],
     code: { excerpt: followConfig, lines: ["is_joint_consensus()", "leave_joint_consensus"] },
-    isDone: (moment) => voters(moment) === "1,4",
-    done: "The members are 1 and 4. This change, too, went through both lists.",
+    goal: { isReached: (moment) => isRemoved(moment, 5n) },
+    done: "Node 5 is no longer a member. It may never learn that, and keep asking for votes, so switch it off.",
   },
 };

@@ -1,4 +1,4 @@
-import type { Moment } from "../engine/moment.js";
+import type { Goal } from "../engine/goal.js";
 import type { Count } from "../model/counts.js";
 import type { Cue } from "./cues.js";
 
@@ -42,11 +42,8 @@ export interface Step {
 export interface Exercise extends Step {
   /** The step at whose end it begins, if not the last one. */
   readonly from?: number;
-  /** Returns whether the exercise is solved. Called after every line. */
-  readonly isDone: (moment: Moment) => boolean;
-  /** Returns whether the exercise can no longer be solved. */
-  readonly isLost?: (moment: Moment) => boolean;
-  /** The sentence that follows the exercise. */
+  readonly goal: Goal;
+  /** The text under "Done!". It must be true whenever the goal holds, however the user has reached it. */
   readonly done: string;
 }
 

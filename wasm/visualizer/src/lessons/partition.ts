@@ -3,6 +3,7 @@ import commit from "core:node/leader.rs/commit_index_of";
 import countVotes from "core:node/candidate.rs/count_votes";
 import handleTerm from "core:node/term.rs/handle_term";
 import { waitForClient, cluster, mend, send, split, until, wait } from "./cues.js";
+import { isCutBetween } from "./goals.js";
 import type { Lesson } from "./lesson.js";
 import { allHave, follows, has, isNoted, nodesWithRole } from "./conditions.js";
 
@@ -70,7 +71,12 @@ export const partition: Lesson = {
     speed: 0.05,
     script: [wait(60)],
     code: { excerpt: handleTerm, lines: ["msg.term() > self.current_term", "become_follower"] },
-    isDone: (moment) => nodesWithRole(moment, "leader").length > 1,
-    done: "Only one of them has a majority. “Mend all” makes the other step down.",
+    goal: {
+      isReached(moment) {
+        const leaders = nodesWithRole(moment, "leader");
+        return leaders.some((one) => leaders.some((other) => one < other && isCutBetween(moment, one, other)));
+      },
+    },
+    done: "The one with the earlier term cannot commit. “Mend all” makes it step down.",
   },
 };

@@ -80,7 +80,9 @@ export const reads: Lesson = {
     nodes: [1],
     drawer: "Node",
     code: { excerpt: readStatus, lines: ["is_answered_by_majority"] },
-    isDone: (moment) => moment.reads.some(({ status }) => status === "done"),
-    done: "A majority has confirmed this leader. A leader that is cut off never gets that far.",
+    goal: {
+      isReached: ({ reads }, start) => reads.some(({ number, status }) => number > start.requests && status === "done"),
+    },
+    done: "A majority has confirmed the leader that answered. A leader that is cut off never gets that far.",
   },
 };

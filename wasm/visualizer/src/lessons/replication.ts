@@ -2,6 +2,7 @@ import append from "core:node/follower.rs/append_entries";
 import commit from "core:node/leader.rs/commit_index_of";
 import propose from "core:node/leader.rs/propose";
 import { waitForClient, cluster, crash, delay, send, until, wait } from "./cues.js";
+import { getsCommitted } from "./goals.js";
 import type { Lesson } from "./lesson.js";
 import { allAre, allHave, has, isReplicated, isSending, reach } from "./conditions.js";
 
@@ -78,7 +79,7 @@ export const replication: Lesson = {
     explanation: "A majority needs one more node. Press the power button of node 1, 2 or 3.",
     counts: [{ entry: "x = 9", knownTo: 5 }],
     code: { excerpt: commit, lines: ["majority_index"] },
-    isDone: allAre("committed"),
-    done: "The node got what it had missed, so three of five have the entry.",
+    goal: getsCommitted("x = 9"),
+    done: "A node got what it had missed, so a majority has the entry.",
   },
 };

@@ -3,6 +3,7 @@ import accepts from "core:node/snapshot.rs/accepts_snapshot";
 import repair from "core:node/leader.rs/repair_follower";
 import type { Moment } from "../engine/moment.js";
 import { cluster, crash, restart, send, takeSnapshot, until, wait } from "./cues.js";
+import { notesSince } from "./goals.js";
 import type { Lesson } from "./lesson.js";
 import { allHave, has, node } from "./conditions.js";
 
@@ -68,7 +69,7 @@ export const snapshots: Lesson = {
     nodes: [2],
     drawer: "Node",
     code: { excerpt: install, lines: ["self.log.compact"] },
-    isDone: (moment) => snapshotOf(moment, 2) > 0n,
+    goal: { isReached: (moment, start) => notesSince(moment, start, /^2 took a snapshot/).length > 0 },
     done: "Each node keeps its own log short, whether it leads or not.",
   },
 };

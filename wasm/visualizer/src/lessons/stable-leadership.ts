@@ -4,8 +4,19 @@ import tickQuorumCheck from "core:node/leader.rs/tick_quorum_check";
 import disruptive from "core:node/term.rs/is_disruptive";
 import handleTerm from "core:node/term.rs/handle_term";
 import { cluster, mend, options, split, until, wait } from "./cues.js";
+import type { Start } from "../engine/goal.js";
+import type { Moment } from "../engine/moment.js";
+import { isCutBetween, notesSince } from "./goals.js";
 import type { Lesson } from "./lesson.js";
 import { has, isNoted } from "./conditions.js";
+
+/** A leader that is cut off has stepped down for lack of answers, and does not lead again. */
+function hasSteppedDown(moment: Moment, start: Start): boolean {
+  const ids = notesSince(moment, start, /no longer leads: no majority has answered/).flatMap(({ nodes }) => nodes);
+  return ids.some(
+    (id) => !has("leader", id)(moment) && [...moment.outline.keys()].some((other) => isCutBetween(moment, id, other)),
+  );
+}
 
 export const stableLeadership: Lesson = {
   name: "stable-leadership",
@@ -73,7 +84,7 @@ export const stableLeadership: Lesson = {
     drawer: "Network",
     speed: 0.1,
     code: { excerpt: disruptive, lines: ["stable_leadership.is_some()", "has_contact ||"] },
-    isDone: isNoted(/no majority has answered it for too long/),
+    goal: { isReached: hasSteppedDown },
     done: "It no longer leads, so it can tell its clients to go elsewhere.",
   },
 };

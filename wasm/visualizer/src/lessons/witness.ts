@@ -2,18 +2,23 @@ import preVote from "core:node/pre_vote.rs/answer_pre_vote";
 import position from "core:witness/leading.rs/position";
 import follow from "core:witness/voter.rs/follow";
 import { LogPosition } from "raftbare/simulator";
+import type { Start } from "../engine/goal.js";
 import { WITH_WITNESS } from "../engine/new-cluster.js";
 import type { Moment } from "../engine/moment.js";
 import { waitForClient, cluster, crash, loseAll, restart, send, timeOut, until, wait } from "./cues.js";
 import type { Lesson } from "./lesson.js";
 import { allAre, commits, has, isNoted } from "./conditions.js";
 
-/** The witness has the position of a committed command of its current term. */
-function standsIn({ outline, requests }: Moment): boolean {
-  const node = outline.get(3);
-  if (node === undefined || node.lastPosition.term !== node.currentTerm) return false;
+/** Server 1 is down, and lacks a command that the user has got committed. */
+function standsIn({ outline, requests, world }: Moment, start: Start): boolean {
+  if (outline.get(1) !== undefined) return false;
+  const last = world.server(1n)!.disk.log.lastPosition;
   return requests.some(
-    ({ position, status }) => status === "committed" && LogPosition.compare(position!, node.lastPosition) === 0,
+    ({ number, kind, position, status }) =>
+      number > start.requests &&
+      kind === "command" &&
+      status === "committed" &&
+      LogPosition.compare(position!, last) > 0,
   );
 }
 
@@ -106,7 +111,7 @@ export const witness: Lesson = {
       "Press the power button of node 1. Then click on the client. The leader waits some heartbeats for server 1.",
     nodes: [1],
     speed: 0.1,
-    isDone: standsIn,
-    done: "The witness has its position. For now, only server 2 can lead.",
+    goal: { isReached: standsIn },
+    done: "The witness has stood in for server 1, which cannot lead until it has caught up.",
   },
 };

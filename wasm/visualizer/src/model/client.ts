@@ -1,5 +1,5 @@
 import { formatPosition } from "raftbare/simulator";
-import { type Outgoing, READ_LABEL, clientLatency } from "../engine/client.js";
+import { READ_LABEL, clientLatency, outgoingLabel } from "../engine/client.js";
 import type { Read, Request } from "../engine/moment.js";
 import type { VisibleMoment } from "../engine/timeline.js";
 
@@ -27,6 +27,7 @@ const OUTCOMES = {
   rejected: "failed",
   refused: "failed",
   unknown: "unknown",
+  lost: "unknown",
 } as const satisfies Record<Request["status"], Call["outcome"]>;
 
 /** A call as its node knows it. The client learns the outcome one trip after `since`. */
@@ -39,8 +40,14 @@ interface ReceivedCall extends Call {
   readonly result: string;
 }
 
-function ofCommand({ number, node, position, status, since }: Request, { commands }: VisibleMoment): ReceivedCall {
-  const command = (position && commands.get(formatPosition(position))) ?? "command";
+/** The text of a request's command, or else its kind. */
+export function requestLabel({ kind, position, command }: Request, { commands }: VisibleMoment): string {
+  return command ?? (position && commands.get(formatPosition(position))) ?? kind;
+}
+
+function ofCommand(request: Request, moment: VisibleMoment): ReceivedCall {
+  const { number, node, status, since } = request;
+  const command = requestLabel(request, moment);
   const outcome = OUTCOMES[status];
   return { number, node, since, command, outcome, response: outcome, result: command };
 }
@@ -52,11 +59,8 @@ function ofRead({ number, node, status, value, since }: Read): ReceivedCall {
 }
 
 /** The newest calls of the client, in the order in which it made them, and its requests and responses in flight. */
-export function clientView(
-  moment: VisibleMoment,
-  outgoing: readonly Outgoing[],
-): { calls: Call[]; inFlight: ClientMessage[] } {
-  const { now, requests, reads, outline } = moment;
+export function clientView(moment: VisibleMoment): { calls: Call[]; inFlight: ClientMessage[] } {
+  const { now, outgoing, requests, reads, outline } = moment;
   const trip = Math.max(1, clientLatency(moment));
   const calls: Call[] = [];
   const inFlight: ClientMessage[] = [];
@@ -73,8 +77,11 @@ export function clientView(
     }
     calls.push(isTravelling ? { node, command, outcome: "waiting" } : { node, command: result, outcome });
   }
-  for (const { to: node, command, arrivesAt } of outgoing.filter(({ to }) => outline.has(to))) {
-    inFlight.push({ node, share: 1 - (arrivesAt - now) / trip, text: command, kind: "command" });
+  for (const request of outgoing) {
+    const { to: node, sentAt, arrivesAt } = request;
+    const command = outgoingLabel(request);
+    const share = Math.min(1, (now - sentAt) / Math.max(1, arrivesAt - sentAt));
+    if (outline.has(node)) inFlight.push({ node, share, text: command, kind: "command" });
     calls.push({ node, command, outcome: "waiting" });
   }
   return { calls: calls.slice(-SHOWN), inFlight };

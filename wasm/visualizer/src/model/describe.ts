@@ -1,6 +1,7 @@
 import { parseLog } from "raftbare/simulator";
 import type { Commands } from "../engine/commands.js";
 import type { Note } from "../engine/moment.js";
+import { withNote } from "../engine/notes.js";
 import type { Trace } from "../engine/trace.js";
 import { parseNode, payloadOf } from "../engine/recording.js";
 import { recordText } from "../engine/witness.js";
@@ -127,21 +128,27 @@ const NOTE_KINDS: Record<MarkKind, Note["kind"]> = {
 const ROWS_PER_NOTE = 20;
 
 /** Texts about the newest rows before a row, for recordings, which contain no explanations. */
-export function notesBefore(trace: Trace, rows: number, max: number): Note[] {
+export function notesBefore(trace: Trace, rows: number, max: number): readonly Note[] {
   const notes: Note[] = [];
-  for (let row = rows - 1; row >= 0 && row > rows - ROWS_PER_NOTE * max && notes.length < max; row -= 1) {
+  let others = 0;
+  for (let row = rows - 1; row >= 0 && row > rows - ROWS_PER_NOTE * max && others < max; row -= 1) {
     const mark = markOf(trace, row);
     const isLost = trace.kind(row) === "drop";
     if (mark === undefined && !isLost) continue;
-    const kind = mark === undefined ? "network" : NOTE_KINDS[mark];
+    if (!isLost) others += 1;
+    const kind = mark === undefined ? "loss" : NOTE_KINDS[mark];
     notes.push({
       number: row,
       at: trace.at(row),
       line: trace.line(row),
       kind,
       nodes: [trace.node(row)],
-      text: describeRow(trace, row),
+      text: isLost ? describeLoss(trace, row) : describeRow(trace, row),
     });
   }
-  return notes.reverse();
+  return notes.reverse().reduce(withNote, []);
+}
+
+function describeLoss(trace: Trace, row: number): string {
+  return `A message to ${trace.to(row) ?? trace.node(row)} was lost.`;
 }

@@ -137,9 +137,11 @@ function cellAt(
   const entry = entries.getEntry(at);
   const term = entries.getTerm(at);
   if (entry === undefined || term === undefined) return undefined;
-  const leaderLog = leader?.node?.log;
+  // A deposed leader cannot overwrite an entry of a later term.
+  const leaderLog = leader?.node !== undefined && term <= leader.node.currentTerm ? leader.node.log : undefined;
   const leaderTerm = leaderLog?.entries.getEntry(at) === undefined ? undefined : leaderLog.entries.getTerm(at);
-  const isBeyond = leaderLog !== undefined && at > leaderLog.lastPosition.index;
+  // A leader has entries, so an empty log is one that a recording does not tell.
+  const isBeyond = leaderLog !== undefined && leaderLog.lastPosition.index > 0n && at > leaderLog.lastPosition.index;
   return {
     index,
     term: Number(term),

@@ -18,7 +18,7 @@ const MAX_SPEED = 0.2;
 const VOTE_TRIP_US = 1_000_000;
 
 function situationOf(run: Run): Situation {
-  return situation(run.servers, run.moment, run.outgoing, (from, to) => run.isCut(from, to));
+  return situation(run.servers, run.moment, (from, to) => run.isCut(from, to));
 }
 
 /** Headlines that differ only in their numbers, as in a burst of commands, need to be read only once. */
@@ -31,8 +31,7 @@ function endOfWording(run: Run, wording: string, horizon: number): number | unde
   const preview = run.preview(horizon);
   try {
     for (;;) {
-      const nextEvent = Math.min(preview.nextAt ?? Infinity, ...preview.outgoing.map(({ arrivesAt }) => arrivesAt));
-      const time = Math.max(nextEvent, preview.cluster.time + 1);
+      const time = Math.max(preview.nextAt ?? Infinity, preview.cluster.time + 1);
       if (time > horizon || preview.isOver) return undefined;
       preview.runTo(time);
       if (wordingOf(situationOf(preview)) !== wording) return time;

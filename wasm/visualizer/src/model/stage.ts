@@ -3,7 +3,7 @@ import { valueAt } from "../engine/client.js";
 import type { VisibleMoment } from "../engine/timeline.js";
 import { MAX_CELLS, type TextLengths } from "./layout.js";
 import { type Cell, type Row, logTable } from "./log.js";
-import { type Membership, membership, currentConfig } from "./membership.js";
+import { type Membership, membership, currentConfig, hasMembers } from "./membership.js";
 import { refusal } from "./refusal.js";
 import { refusedBy } from "./storage.js";
 import { roleName } from "./words.js";
@@ -24,7 +24,8 @@ export interface DiskStatus {
 /** A node on the stage, as plain data. */
 export interface StageRow {
   readonly id: number;
-  readonly role: Role | "down";
+  /** A recording can leave the role unknown. */
+  readonly role: Role | "down" | "unknown";
   /** Its role in words. */
   readonly name: string;
   /** Its term, and the most important other fact. */
@@ -66,14 +67,17 @@ export function stageTable(
     const { node, disk, isWitness } = server;
     const row = rows[at]!;
     const hasValue = node !== undefined && !isWitness;
+    const isRoleUnknown = node !== undefined && moment.unknown?.roles.has(row.id) === true;
+    const isLogUnknown = moment.unknown?.logs.has(row.id) === true;
+    const commit = isLogUnknown ? "?" : String(row.commit);
     return {
       id: row.id,
-      role: node?.role ?? "down",
-      name: roleName(node, isWitness),
-      detail: detailOf(server, servers, config),
+      role: isRoleUnknown ? "unknown" : (node?.role ?? "down"),
+      name: isRoleUnknown ? "unknown" : roleName(node, isWitness),
+      detail: isLogUnknown ? unknownDetail(server, moment) : detailOf(server, servers, config, moment),
       term: Number((node ?? disk).currentTerm),
       isPreCandidate: node?.isPreCandidate ?? false,
-      membership: membership(config, server.id),
+      membership: moment.unknown === undefined || hasMembers(config) ? membership(config, server.id) : "voter",
       disk: diskOf(moment, row.id),
       cells: [...row.cells.values()].map((cell) => ({
         ...cell,
@@ -84,7 +88,7 @@ export function stageTable(
       last: row.last,
       progress: row.next === undefined ? undefined : { match: row.match ?? 0, next: row.next },
       witnessed: witnessedOf(row),
-      value: hasValue ? (isRecording ? String(row.commit) : valueAt(moment, server.applied)) : undefined,
+      value: hasValue ? (isRecording ? commit : valueAt(moment, server.applied)) : undefined,
     };
   });
   const cells = stageRows.flatMap((row) => row.cells);
@@ -109,12 +113,23 @@ function witnessedOf({ witnessed }: Row): StageRow["witnessed"] {
   return witnessed && { ...witnessed, term: Number(witnessed.term), index: Number(witnessed.index) };
 }
 
-function detailOf(server: ServerState, servers: readonly ServerState[], config: ClusterConfig | undefined): string {
+function unknownDetail({ id, disk }: ServerState, { unknown }: VisibleMoment): string {
+  return unknown?.roles.has(Number(id)) ? "no recorded state" : `term ${disk.currentTerm}, log unknown`;
+}
+
+function detailOf(
+  server: ServerState,
+  servers: readonly ServerState[],
+  config: ClusterConfig | undefined,
+  { unknown }: VisibleMoment,
+): string {
   const { id, node, disk } = server;
   const term = `term ${(node ?? disk).currentTerm}`;
   const part = membership(config, id);
   if (refusedBy(servers, id) !== undefined) return `${term}, rejected`;
-  if (part !== "voter") return `${term}, ${part === "non-member" ? "not a member" : part}`;
+  if (part !== "voter" && (unknown === undefined || hasMembers(config)))
+    return `${term}, ${part === "non-member" ? "not a member" : part}`;
+  if (unknown?.votes.has(Number(id))) return term;
   if (server.isWitness) return `${term}, ${disk.votedFor === undefined ? "no vote" : `voted for ${disk.votedFor}`}`;
   const refuses = refusal(server, servers);
   if (refuses !== undefined) return refuses;
@@ -133,10 +148,11 @@ function diskOf({ outline, stuck }: VisibleMoment, id: number): DiskStatus | und
 export function stageText(rows: readonly StageRow[], isRecording: boolean): string {
   const parts = rows.map(({ id, role, name, term, disk, value }) => {
     if (role === "down") return `${id} is down`;
+    if (role === "unknown") return `the state of ${id} is unknown`;
     const facts = [`${id} is ${name} in term ${term}`];
     if (disk?.writes) facts.push(`${disk.writes} pending ${disk.writes === 1 ? "write" : "writes"}`);
     if (disk?.isFrozen) facts.push("its disk frozen");
-    if (value !== undefined) facts.push(isRecording ? `committed up to ${value}` : `has ${value}`);
+    if (value !== undefined && value !== "?") facts.push(isRecording ? `committed up to ${value}` : `has ${value}`);
     return facts.join(", ");
   });
   return `The nodes: ${parts.join("; ")}.`;

@@ -1,12 +1,7 @@
 import { FLAW_SWITCHES } from "../engine/flaws.js";
 import { explainViolation } from "../engine/violations.js";
 import { guarantees } from "../model/guarantees.js";
-import { act, isPlaying, move, timeline, view } from "./store.js";
-
-function jump(line: number): void {
-  isPlaying.value = false;
-  move((run) => run.seek(line));
-}
+import { act, showLine, timeline, view } from "./store.js";
 
 /** The status of the guarantees in figure 3, and switches for the bugs that break them. */
 export function BreakIt() {
@@ -38,7 +33,7 @@ export function BreakIt() {
         ))}
       </ul>
       {first && (
-        <button type="button" class="main" onClick={() => jump(first.line)}>
+        <button type="button" class="main" onClick={() => showLine(first.line - 1)}>
           Go to just before the first violation
         </button>
       )}

@@ -12,6 +12,7 @@ import {
   remainingStep,
 } from "../model/member-change.js";
 import { currentConfig } from "../model/membership.js";
+import { undoably } from "./history.js";
 import { Menu } from "./menu.js";
 import { act, startCluster, isPlaying, refuse, selectionSignal, timeline, view } from "./store.js";
 
@@ -51,8 +52,7 @@ function propose(config: ClusterConfig, roles: Roles): void {
 }
 
 function startChosenCluster(kind: string): void {
-  if (kind === "witness") startCluster(3, WITH_WITNESS);
-  else startCluster(Number(kind));
+  undoably(() => (kind === "witness" ? startCluster(3, WITH_WITNESS) : startCluster(Number(kind))));
   isPlaying.value = true;
 }
 

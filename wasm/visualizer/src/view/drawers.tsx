@@ -16,12 +16,14 @@ import { OptionsPanel } from "./options.js";
 import { SimulationControls } from "./read-only.js";
 import { RecordingPanel } from "./recording.js";
 import { Requests } from "./requests.js";
+import { Rules } from "./rules.js";
 import { ScenarioPanel } from "./scenario.js";
 import { SettingsPanel } from "./settings.js";
 import { Sources } from "./sources.js";
 import { SpaceTime } from "./space-time.js";
 import { recording } from "./store.js";
 import { TryIt } from "./try-it.js";
+import { RecordedNetwork, RecordedSetup } from "./unrecorded.js";
 
 const CONTENTS: Readonly<Record<DrawerName, ComponentChild>> = {
   Lessons: (
@@ -42,22 +44,22 @@ const CONTENTS: Readonly<Record<DrawerName, ComponentChild>> = {
   Messages: <Flights />,
   Diagram: <SpaceTime />,
   Network: (
-    <SimulationControls>
+    <>
       <Network />
       <SettingsPanel />
-    </SimulationControls>
+    </>
   ),
   Setup: (
-    <SimulationControls>
+    <>
       <ClusterPanel />
       <OptionsPanel />
-    </SimulationControls>
+    </>
   ),
   "Break it": (
-    <SimulationControls>
+    <>
       <TryIt />
       <BreakIt />
-    </SimulationControls>
+    </>
   ),
   Files: (
     <>
@@ -69,10 +71,17 @@ const CONTENTS: Readonly<Record<DrawerName, ComponentChild>> = {
   ),
 };
 
+/** What a recording has in the place of the simulation's controls. */
+const RECORDED: Partial<typeof CONTENTS> = {
+  Network: <RecordedNetwork />,
+  Setup: <RecordedSetup />,
+  "Break it": <Rules />,
+};
+
 /** Whether a drawer has content now. The drawers that change a simulation do not apply to a running cluster. */
 function hasContent(name: DrawerName): boolean {
   if (name === "Code") return step.value?.code !== undefined;
-  return !recording.value?.live || !["Network", "Setup", "Break it"].includes(name);
+  return !recording.value?.live || !["Network", "Setup"].includes(name);
 }
 
 /** The open drawers, beside or below the stage. Closed drawers are not rendered. */
@@ -97,7 +106,7 @@ export function Drawers() {
           >
             ×
           </button>
-          {CONTENTS[name]}
+          {(recording.value && RECORDED[name]) ?? CONTENTS[name]}
         </div>
       ))}
     </aside>

@@ -1,6 +1,7 @@
 import { signal } from "@preact/signals";
 import { timeControls } from "./controls.js";
 import { drawers, toggleDrawer } from "./drawer-state.js";
+import { undoably } from "./history.js";
 import { areKeysListed } from "./keys.js";
 import { isLecture } from "./lecture.js";
 import { toggleLecture } from "./lesson-state.js";
@@ -34,7 +35,11 @@ export function Header() {
           >
             Learn
           </button>
-          <button type="button" onClick={toggleLecture} title="A lesson in large type, on the full screen (L)">
+          <button
+            type="button"
+            onClick={() => undoably(toggleLecture)}
+            title="A lesson in large type, on the full screen (L)"
+          >
             Lecture
           </button>
           {timeControls.value === "all" && (

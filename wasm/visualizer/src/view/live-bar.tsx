@@ -1,5 +1,7 @@
 import { boards, connectBoard } from "./boards.js";
 import { type NodeAction, follow, isFollowing, leaderChange, sendNodeAction } from "./live.js";
+import { findings } from "./checks.js";
+import { Verdict } from "./rules.js";
 import { Situation } from "./situation.js";
 import { computedByValue } from "./computed-by-value.js";
 import { recording, timeline, view, watchRecording } from "./store.js";
@@ -66,6 +68,7 @@ function More({ showsBoards }: { showsBoards: boolean }) {
       <>Live: {count} at this computer, without their messages. Pull the cable of the leader, and another takes over.</>
     );
   }
+  if (findings.value?.broken.length) return <Verdict />;
   if (leaderChange.value === "")
     return <>Live: these nodes run on this machine. Kill the leader, and another takes over.</>;
   return (

@@ -31,6 +31,7 @@ function Entry({ cell, command }: { cell: Cell; command: string | undefined }) {
 }
 
 function ServerCell({ log, index }: { log: Row; index: number }) {
+  if (view.value.moment.unknown?.logs.has(log.id)) return <td title="unknown">?</td>;
   if (index <= log.snapshot) {
     return (
       <td class={index === log.snapshot ? "snapshot edge" : "snapshot"} data-node={log.id} title="in the snapshot" />
@@ -70,12 +71,17 @@ function WitnessCell({ id, position, index }: { id: number; position: WitnessMar
 
 /** A table row with the commit, match, next or snapshot index of each server. */
 function Indexes({ name, logs }: { name: "commit" | "match" | "next" | "snapshot"; logs: readonly Row[] }) {
+  const text = (log: Row): string | number => {
+    if (log.witnessed || (name === "commit" && !log.isUp)) return "–";
+    const isOwn = name === "commit" || name === "snapshot";
+    return isOwn && view.value.moment.unknown?.logs.has(log.id) ? "?" : (log[name] ?? "–");
+  };
   return (
     <tr class={name}>
       <th scope="row">{name}</th>
       {logs.map((log) => (
         <td key={log.id} class="number" data-node={log.id}>
-          {log.witnessed || (name === "commit" && !log.isUp) ? "–" : (log[name] ?? "–")}
+          {text(log)}
         </td>
       ))}
     </tr>
@@ -88,15 +94,13 @@ export function Logs() {
   const table = logTable(servers, moment.next, LENGTH, lastShown.value);
   const logs = table.rows;
   const indexes = Array.from({ length: Math.max(0, table.to - table.from + 1) }, (_, at) => table.to - at);
+  const isUnknown = moment.unknown?.logs.size === logs.length;
   const isFollowing = table.to === table.last;
   return (
     <section class="card logs" aria-label="Logs">
       <div class="head">
         <h2>
-          Logs{" "}
-          <small>
-            {table.last} {table.last === 1 ? "entry" : "entries"}
-          </small>
+          Logs <small>{isUnknown ? "unknown" : `${table.last} ${table.last === 1 ? "entry" : "entries"}`}</small>
         </h2>
         <SimulationControls>
           <button

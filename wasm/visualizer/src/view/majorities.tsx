@@ -7,7 +7,10 @@ import { servers, view } from "./store.js";
 const shownTallies = computedByValue(() => {
   const { moment } = view.peek();
   if (counts.value !== undefined) return counted(counts.value, servers.value, moment, isSimplified.value);
-  return tallies(servers.value, moment.receivedVotes, isSimplified.value ? moment.commands : undefined);
+  if (moment.unknown?.messages) return [];
+  const all = tallies(servers.value, moment.receivedVotes, isSimplified.value ? moment.commands : undefined);
+  // Without its log, a recording does not tell a node's voters.
+  return all.filter(({ majorities }) => majorities.every(({ voters }) => voters.length > 0));
 });
 
 function MajorityRow({ majority, tally }: { majority: Majority; tally: Tally }) {

@@ -31,6 +31,10 @@ function ActionText({ text, span }: { text: string; span: Span | undefined }) {
 function State({ server, isStored }: { server: ServerState; isStored: boolean }) {
   const { node, disk } = server;
   const vote = (id: bigint | undefined): string => (id === undefined ? "nobody" : String(id));
+  const inMemory = (part: "roles" | "votes" | "logs", text: string): string => {
+    if (node === undefined) return "–";
+    return view.value.moment.unknown?.[part].has(Number(server.id)) ? "unknown" : text;
+  };
   return (
     <table class="state">
       <thead>
@@ -43,22 +47,22 @@ function State({ server, isStored }: { server: ServerState; isStored: boolean })
       <tbody>
         <tr>
           <th scope="row">term</th>
-          <td>{node ? String(node.currentTerm) : "–"}</td>
+          <td>{inMemory("roles", String(node?.currentTerm))}</td>
           {isStored && <td>{String(disk.currentTerm)}</td>}
         </tr>
         <tr>
           <th scope="row">vote</th>
-          <td>{node ? vote(node.votedFor) : "–"}</td>
+          <td>{inMemory("votes", vote(node?.votedFor))}</td>
           {isStored && <td>{vote(disk.votedFor)}</td>}
         </tr>
         <tr>
           <th scope="row">last entry</th>
-          <td>{node ? entryText(node.log.lastPosition) : "–"}</td>
+          <td>{inMemory("logs", entryText((node ?? disk).log.lastPosition))}</td>
           {isStored && <td>{entryText(disk.log.lastPosition)}</td>}
         </tr>
         <tr>
           <th scope="row">commit</th>
-          <td>{node ? String(node.commitIndex) : "–"}</td>
+          <td>{inMemory("logs", String(node?.commitIndex))}</td>
           {isStored && <td class="faint">never stored</td>}
         </tr>
       </tbody>
@@ -146,6 +150,10 @@ function TransferLeadership({ id, others }: { id: number; others: readonly numbe
 function roleText({ id, node, isWitness }: ServerState, servers: readonly ServerState[]): string {
   const name = roleName(node, isWitness);
   if (node === undefined) return name;
+  const { unknown } = view.value.moment;
+  if (unknown?.roles.has(Number(id))) return "unknown";
+  // Only a recorded message names the leader.
+  if (unknown !== undefined && node.leaderId === undefined) return name;
   if (node.role === "leader") {
     return node.transferTarget === undefined ? name : `${name}, transfers leadership to ${node.transferTarget}`;
   }

@@ -15,7 +15,8 @@ export async function openFiles(files: readonly File[]): Promise<void> {
       if (file.size > MAX_BYTES)
         throw new SyntaxError(`it is larger than ${MAX_BYTES / 1e6} MB: cut a piece out of it`);
       const text = decode(new Uint8Array(await file.arrayBuffer()));
-      if (files.length === 1 && /\.txt$/i.test(name) && !isRecording(text)) return openScenario(text);
+      if (files.length === 1 && !/json/i.test(name.split(".").at(-1)!) && !isRecording(text))
+        return await openScenario(text);
       // An error names the line in its own file.
       if (files.length > 1) parseRecording(text);
       texts.push(text);

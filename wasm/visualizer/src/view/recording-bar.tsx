@@ -1,7 +1,8 @@
 import { seconds } from "../model/words.js";
 import { LiveBar } from "./live-bar.js";
+import { Verdict } from "./rules.js";
 import { Situation } from "./situation.js";
-import { readOnly, recording, servers, watchRecording } from "./store.js";
+import { recording, servers, watchRecording } from "./store.js";
 
 /** The headline of a recording, with a button that returns to the simulation. */
 export function RecordingBar() {
@@ -14,7 +15,7 @@ export function RecordingBar() {
         <Situation />
         <p class="explanation">
           <b>{name}</b>: {playback.length} events of {servers.value.length} nodes in {seconds(playback.end)}.{" "}
-          {readOnly.value}
+          <Verdict />
         </p>
       </div>
       <div class="row">

@@ -89,7 +89,6 @@ export function RecordingPanel() {
           type="file"
           multiple
           hidden
-          accept=".jsonl,.ndjson,.json,.log,.txt"
           aria-label="Recording as a file"
           onChange={(event) => {
             const files = [...(event.currentTarget.files ?? [])];

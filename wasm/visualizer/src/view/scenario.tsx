@@ -1,14 +1,16 @@
 import { signal } from "@preact/signals";
+import { undoably } from "./history.js";
 import { startScenario, isPlaying, message } from "./store.js";
-import { copy, copyLink, currentScenario, saveScenario } from "./sharing.js";
+import { announce, copy, copyLink, currentScenario, saveScenario } from "./sharing.js";
 
 const text = signal("");
 
 /** Plays a text to its end, or says why it cannot. */
-export function openScenario(text: string): void {
+export async function openScenario(text: string): Promise<void> {
   try {
     isPlaying.value = false;
-    startScenario(text);
+    await announce(text);
+    undoably(() => startScenario(text));
     message.value = "This is the end of the scenario; go back in time to see what led to it.";
   } catch (error) {
     message.value = `The scenario cannot be played: ${error instanceof Error ? error.message : error}`;
@@ -51,7 +53,7 @@ export function ScenarioPanel() {
         onInput={(event) => (text.value = event.currentTarget.value)}
       />
       <div class="row">
-        <button type="button" onClick={() => openScenario(text.value)} disabled={text.value.trim() === ""}>
+        <button type="button" onClick={() => void openScenario(text.value)} disabled={text.value.trim() === ""}>
           Play this text
         </button>
       </div>

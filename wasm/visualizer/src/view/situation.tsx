@@ -8,7 +8,7 @@ const MIN_UNANNOUNCED_SPEED = 0.5;
 
 export const shownSituation = computed(() => {
   const shown = timeline.value;
-  return situation(view.value.servers, view.value.moment, shown.outgoing, (from, to) => shown.isCut(from, to));
+  return situation(view.value.servers, view.value.moment, (from, to) => shown.isCut(from, to));
 });
 const headline = computed(() => shownSituation.value.headline);
 

@@ -4,6 +4,7 @@ const STYLES = [
   "stroke-width",
   "stroke-dasharray",
   "stroke-linecap",
+  "stroke-linejoin",
   "opacity",
   "font-size",
   "font-weight",
@@ -21,6 +22,10 @@ export function svgFile(drawn: SVGSVGElement, background: string): string {
   const [originals, copies] = [drawn, copy].map((root) => [root, ...root.querySelectorAll<SVGElement>("*")]);
   copies!.forEach((element, at) => {
     const style = getComputedStyle(originals![at]!);
+    if (style.display === "none") element.remove();
+    // The style sheet moves some texts. No attribute has the name of that property.
+    if (style.translate !== "none")
+      element.setAttribute("transform", `translate(${style.translate.replaceAll("px", "")})`);
     for (const name of STYLES) element.setAttribute(name, style.getPropertyValue(name));
     for (const name of ["class", "role", "tabindex"]) element.removeAttribute(name);
   });

@@ -7,7 +7,7 @@ import { hasStepEnded, isExercise, playNextStep, playsAllSteps } from "./lesson-
 import { isFollowing } from "./live.js";
 import { Menu } from "./menu.js";
 import { SPEEDS, chooseSpeed, selectedSpeed } from "./speed.js";
-import { isPlaying, move, view } from "./store.js";
+import { isPlaying, move, recording, timeline, view } from "./store.js";
 
 const isRunOver = computed(() => view.value.isOver);
 
@@ -73,6 +73,9 @@ function pauseForDrag({ button }: PointerEvent): void {
 
 export function Transport() {
   const { now, end, lines, isAtEnd, isOver } = view.value;
+  const { first, nextAt } = timeline.value;
+  const isFirst = lines <= first.lines;
+  const isLast = nextAt === undefined && !recording.value?.live;
   // A lesson is played to its end before it is shown, but its reader is not looking back.
   const endText = isInLesson.value ? `of ${seconds(end)}` : `the past; to ${seconds(end)}`;
   const seek = (event: Event): void => {
@@ -86,7 +89,7 @@ export function Transport() {
         <button
           type="button"
           onClick={() => step(backEvent)}
-          disabled={lines === 0}
+          disabled={isFirst}
           title="Back to before the last event (←)"
           aria-label="Back by an event"
         >
@@ -95,7 +98,7 @@ export function Transport() {
         <button
           type="button"
           onClick={() => step(backAction)}
-          disabled={lines === 0}
+          disabled={isFirst}
           title="Back by one action (Shift ←)"
           aria-label="Back by an action"
         >
@@ -105,7 +108,7 @@ export function Transport() {
         <button
           type="button"
           onClick={() => step(stepAction)}
-          disabled={isOver}
+          disabled={isLast}
           title="One action (Shift →)"
           aria-label="On by an action"
         >
@@ -114,7 +117,7 @@ export function Transport() {
         <button
           type="button"
           onClick={() => step(stepEvent)}
-          disabled={isOver}
+          disabled={isLast}
           title="The next event and what follows at once (→)"
           aria-label="On by an event"
         >
@@ -127,7 +130,7 @@ export function Transport() {
           type="range"
           aria-label="Time"
           aria-valuetext={seconds(now)}
-          min={0}
+          min={Math.floor(first.time / SLIDER_STEP_US) * SLIDER_STEP_US}
           // A slider stops only at whole steps, and its last step must reach the present.
           max={Math.ceil(end / SLIDER_STEP_US) * SLIDER_STEP_US}
           step={SLIDER_STEP_US}

@@ -1,14 +1,16 @@
 import { forgetVote, splitVote } from "../engine/demos.js";
+import { undoably } from "./history.js";
 import { act, startCluster, isPlaying, view } from "./store.js";
 
 function split(): void {
-  if (view.value.ids.length - view.value.moment.witnesses.size < 3 || view.value.isOver) startCluster(5);
+  if (view.value.ids.length - view.value.moment.witnesses.size < 3 || view.value.isOver)
+    undoably(() => startCluster(5));
   act(splitVote);
   isPlaying.value = true;
 }
 
 function twoLeaders(): void {
-  startCluster(3);
+  undoably(() => startCluster(3));
   act(forgetVote);
 }
 
@@ -26,7 +28,7 @@ export function TryIt() {
       <button
         type="button"
         onClick={() => {
-          startCluster(5);
+          undoably(() => startCluster(5));
           isPlaying.value = true;
         }}
       >

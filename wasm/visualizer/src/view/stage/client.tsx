@@ -2,11 +2,11 @@ import { computed } from "@preact/signals";
 import { clientView } from "../../model/client.js";
 import { send } from "../user-actions.js";
 import { computedByValue } from "../computed-by-value.js";
-import { timeline, view } from "../store.js";
+import { view } from "../store.js";
 import { pressable } from "./pressable.js";
 import { layout } from "./scene.js";
 
-export const clientState = computed(() => clientView(view.value.moment, timeline.value.outgoing));
+export const clientState = computed(() => clientView(view.value.moment));
 const calls = computedByValue(() => clientState.value.calls);
 
 const MARKS = { waiting: "…", done: "✓", stale: "!", failed: "✕", unknown: "?" } as const;

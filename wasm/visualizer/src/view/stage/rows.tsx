@@ -6,7 +6,7 @@ import { trunksWidth } from "../../model/traffic.js";
 import { switchPower } from "../user-actions.js";
 import { openDrawer } from "../drawer-state.js";
 import { isSimplified, step } from "../lesson-state.js";
-import { chosenNode, recording } from "../store.js";
+import { chosenNode, keyedNode, recording, selectedNode } from "../store.js";
 import { LogCells } from "./log-cells.js";
 import { DiskIcon, NodeShape } from "./node-shape.js";
 import { pressable } from "./pressable.js";
@@ -89,6 +89,7 @@ function Row({ row, at }: { row: StageRow; at: number }) {
   if (row.isPreCandidate) classes.push("pre-candidate");
   if (row.witnessed) classes.push("witness");
   if (step.value?.nodes?.includes(row.id)) classes.push("discussed");
+  if (keyedNode.value === row.id && selectedNode.value === row.id) classes.push("selected");
   const left = nodeX - radius - (isNarrow ? 3 : 5);
   const bandHeight = Math.min(rowHeight - 2, cellHeight + (isNarrow ? 32 : 46));
   // Arrows between connected nodes can pass an isolated node, so the partition does not extend across them.
