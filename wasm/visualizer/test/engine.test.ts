@@ -35,7 +35,7 @@ describe("a cluster without a user", () => {
   test("continues in spite of lost messages, and reports them", () => {
     const run = runningCluster(3, 4_000_000, { loss: 200 });
     expect(run.moment.broken).toEqual([]);
-    expect(run.moment.notes.some(({ kind }) => kind === "network")).toBe(true);
+    expect(run.moment.notes.some(({ kind }) => kind === "loss")).toBe(true);
   });
 });
 
