@@ -68,6 +68,6 @@ pub use encode::{
     NoRoom, Output, encode_config, encode_entries, encode_hard_state, encode_message,
 };
 pub(crate) use encode::{Writer, len_of};
-pub use envelope::{Payloads, decode_envelope, encode_envelope};
+pub use envelope::{Payloads, decode_envelope, encode_envelope, requests_vote};
 pub use error::{DecodeError, DecodeProblem};
 pub(crate) use layout::{stored, tag, transfer};
