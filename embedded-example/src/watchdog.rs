@@ -1,7 +1,9 @@
 //! The watchdog period, and the takeover delay that follows from it.
 //!
 //! A board that hangs keeps its outputs until its watchdog resets it. If two boards must never drive an output at the same
-//! time, the second must wait for [`min_takeover_ms`] after it has seen that its turn has begun:
+//! time, the second must wait for [`min_takeover_ms`] after it has seen that its turn has begun.
+//! [`Service::drive_exclusive`](crate::service::Service::drive_exclusive) does that, and checks your delay at run time. The
+//! compiler can check it too:
 //!
 //! ```
 //! use raftbare_embedded::watchdog::min_takeover_ms;
@@ -40,8 +42,8 @@
 //! - **Blocking.** An erase takes up to 400 ms on a Pico and 85 ms on an nRF52840. If your flash or your code blocks for
 //!   more than 0.5 s without a reset, add the difference to the delay.
 //! - **Hung tasks.** The watchdog detects only a hang of the node's executor. It misses a task that awaits something
-//!   forever, or that hangs on another core or a lower-priority executor. Drive the output from the node's executor, in a
-//!   task that awaits only its `Watcher` and, concurrently, timers.
+//!   forever, or that hangs on another core or a lower-priority executor. So poll `drive_exclusive` in the node's executor.
+//!   A loop of your own must await only its `Watcher` and, concurrently, timers.
 //! - **Timers.** Before each feed, the node makes the time driver fire all overdue timers. So a lost alarm is repaired, or
 //!   ends in a reset.
 //! - **Resets.** A panic or a `HardFault` resets the board at once. A `HardFault` handler of your own must reset the board,

@@ -2,8 +2,7 @@
 
 use embassy_futures::join::join;
 use embassy_time::{Duration, Instant, with_deadline, with_timeout};
-use raftbare_embedded::service::Service;
-use raftbare_embedded::watchdog::min_takeover_ms;
+use raftbare_embedded::service::{Drive, Service};
 use raftbare_embedded::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 
@@ -16,8 +15,6 @@ pub(crate) const WATCHDOG_MS: u32 = 1_500;
 /// How long both roads have red between. A board that is cut off or hung can show its old light for most of this time.
 const RED: Duration = Duration::from_secs(4);
 
-const _: () = assert!(RED.as_millis() >= min_takeover_ms(WATCHDOG_MS));
-
 /// A board ends a phase this much later than the board with the next lower ID, which is usually faster.
 const STEP: Duration = Duration::from_millis(300);
 
@@ -29,8 +26,8 @@ pub(crate) enum Light {
     Blinking,
 }
 
-/// The number of the phase. Road 0 has green in phase 0, road 1 in phase 2, and so on in turns. An odd phase begins with red
-/// for both, and then shows the next one. Each board times that itself, so it needs no write.
+/// The number of the phase. Road 0 has green in phase 0, road 1 in phase 2, and so on in turns. An odd phase belongs to the
+/// next one. A turn begins with red for both, which each board times itself, so it needs no write.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Junction(pub(crate) u32);
 
@@ -56,14 +53,9 @@ impl StateMachine for Junction {
 }
 
 impl Junction {
-    /// How long both roads have red at the beginning of this phase.
-    fn red(self) -> Duration {
-        RED * (self.0 % 2)
-    }
-
-    /// The road that has green after that.
-    fn road(self) -> u32 {
-        self.0.div_ceil(2) % 2
+    /// The number of the green that this phase leads to. The roads take turns.
+    fn turn(self) -> u32 {
+        self.0.div_ceil(2)
     }
 }
 
@@ -74,25 +66,14 @@ pub(crate) async fn run(
     road: u32,
     mut show: impl FnMut(Light),
 ) {
-    let lights = async {
-        let mut watcher = junction.watch();
-        let mut phase = None;
-        let mut green = Instant::MAX;
-        show(Light::Blinking);
-        loop {
-            let Ok(view) = with_deadline(green, watcher.changed()).await else {
-                show(Light::Green);
-                green = Instant::MAX;
-                continue;
-            };
-            if view.current() != phase.as_ref() {
-                phase = view.current().copied();
-                show(phase.map_or(Light::Blinking, |_| Light::Red));
-                let own = phase.filter(|phase| phase.road() == road);
-                green = own.map_or(Instant::MAX, |phase| Instant::now() + phase.red());
-            }
-        }
-    };
+    let turn = |junction: &Junction| Some(junction.turn()).filter(|turn| turn % 2 == road);
+    let lights = junction.drive_exclusive(RED, turn, |drive| {
+        show(match drive {
+            Drive::On(_) => Light::Green,
+            Drive::Off => Light::Red,
+            Drive::Stale => Light::Blinking,
+        });
+    });
     join(lights, end_phases(junction, id)).await;
 }
 
@@ -109,7 +90,7 @@ async fn end_phases(junction: &Service<Junction>, id: u8) {
                     && phase != Some(now)
                 {
                     phase = Some(now);
-                    end = Instant::now() + now.red() + GREEN + STEP * u32::from(id);
+                    end = Instant::now() + RED + GREEN + STEP * u32::from(id);
                 }
             }
             Err(_) => {

@@ -23,7 +23,11 @@ use support::boards::{Boards, Parts};
 
 struct Host;
 
-impl Board for Host {}
+impl Board for Host {
+    fn watchdog_ms(&self) -> Option<u32> {
+        Some(junction::WATCHDOG_MS)
+    }
+}
 
 /// The firmware of a board. On a real board, `junction` is a `static`.
 async fn firmware(parts: Parts, light: Rc<Cell<Light>>) {

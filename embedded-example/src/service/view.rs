@@ -164,6 +164,11 @@ impl<'a, M: Clone> Watcher<'a, M> {
         }
     }
 
+    /// Lets [`changed`](Self::changed) return the newest view once more.
+    pub(super) fn repeat(&mut self) {
+        self.seen = None;
+    }
+
     /// Waits for a view that this watcher has not returned yet. Views that are replaced in the meantime are skipped.
     pub async fn changed(&mut self) -> View<M> {
         let waiter = Waiter::new(self.publisher);

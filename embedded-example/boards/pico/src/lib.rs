@@ -55,12 +55,16 @@ pub type Port = (BufferedUartRx, BufferedUartTx);
 /// The flash on the board.
 pub type PicoFlash = BlockingAsync<Flash<'static, FLASH, Blocking, FLASH_LEN>>;
 
-/// The watchdog of the chip, and its period.
-pub struct ChipWatchdog(watchdog::Watchdog, Duration);
+/// The watchdog of the chip, and its period in milliseconds.
+pub struct ChipWatchdog(watchdog::Watchdog, u32);
 
 impl board_common::Watchdog for ChipWatchdog {
     fn feed(&mut self) {
-        self.0.feed(self.1);
+        self.0.feed(Duration::from_millis(self.1.into()));
+    }
+
+    fn period_ms(&self) -> Option<u32> {
+        Some(self.1)
     }
 }
 
@@ -137,8 +141,7 @@ impl Pico {
         let parts = embassy_rp::init(embassy_rp::config::Config::default());
         let mut watchdog = watchdog::Watchdog::new(parts.WATCHDOG);
         reset::set_hang_marker();
-        let period = Duration::from_millis(checked_ms::<MS>().into());
-        watchdog.start(period);
+        watchdog.start(Duration::from_millis(checked_ms::<MS>().into()));
         let straps = [
             Input::new(parts.PIN_2, Pull::Up),
             Input::new(parts.PIN_3, Pull::Up),
@@ -199,7 +202,7 @@ impl Pico {
             rest: Rest::new(
                 Output::new(led, Level::Low),
                 false,
-                ChipWatchdog(watchdog, period),
+                ChipWatchdog(watchdog, MS),
                 start_reason,
             ),
         };

@@ -21,12 +21,17 @@ const STRAPS: usize = 0x2010_0000;
 
 /// The watchdog, and the memory figures.
 pub struct Machine {
+    watchdog_ms: u32,
     start_reason: &'static str,
 }
 
 impl Board for Machine {
     fn feed(&self) {
         watchdog::feed();
+    }
+
+    fn watchdog_ms(&self) -> Option<u32> {
+        Some(self.watchdog_ms)
     }
 
     fn heap_free(&self) -> usize {
@@ -59,7 +64,11 @@ fn run(watchdog_ms: u32, spawn: impl FnOnce(Spawner, Machine)) -> ! {
     watchdog::start(watchdog_ms);
     static EXECUTOR: StaticCell<Executor> = StaticCell::new();
     let executor = EXECUTOR.init(Executor::new());
-    executor.run(|spawner| spawn(spawner, Machine { start_reason }))
+    let machine = Machine {
+        watchdog_ms,
+        start_reason,
+    };
+    executor.run(|spawner| spawn(spawner, machine))
 }
 
 /// Returns the node ID and a seed.

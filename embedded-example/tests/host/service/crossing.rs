@@ -7,7 +7,7 @@ use std::rc::Rc;
 use embassy_futures::join::join;
 use raftbare_embedded::service::{Config, Service};
 
-use super::Bare;
+use super::Watched;
 use super::junction::{self, Junction, Light};
 use crate::seeds::seeds_or;
 use crate::support::boards::Boards;
@@ -48,7 +48,8 @@ impl Crossing {
         self.boards.power_on(id, |parts| {
             let config = Config::new(parts.id, parts.seed).first_nodes(&first_nodes);
             Box::pin(async move {
-                let node = junction.run(config, parts.ports, parts.store, Bare);
+                let board = Watched(junction::WATCHDOG_MS);
+                let node = junction.run(config, parts.ports, parts.store, board);
                 // At neither road, a board has no green in any phase.
                 let road = ROADS[id - 1].unwrap_or(u32::MAX / 2);
                 let lights = junction::run(junction, parts.id, road, |it| light.set(Some(it)));

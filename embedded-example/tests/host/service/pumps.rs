@@ -10,7 +10,7 @@ use raftbare_embedded::service::{Config, Presence, Service};
 
 use super::locks::{self, Command, Locks};
 use super::pump::{self, Pump};
-use super::{Bare, new_service};
+use super::{Bare, Watched, new_service};
 use crate::seeds::seeds_or;
 use crate::support::boards::Boards;
 use crate::support::random::Random;
@@ -46,7 +46,8 @@ impl Pumps {
                     let node = locks.run(config, parts.ports, parts.store, Bare);
                     join(node, locks::pump(locks, parts.id, |it| is_on.set(it))).await;
                 } else {
-                    let node = service.run(config, parts.ports, parts.store, Bare);
+                    let board = Watched(pump::WATCHDOG_MS);
+                    let node = service.run(config, parts.ports, parts.store, board);
                     join(node, pump::run(service, parts.id, |it| is_on.set(it))).await;
                 }
             })
