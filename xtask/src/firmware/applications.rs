@@ -82,7 +82,7 @@ pub(crate) fn image(name: &str) -> Result<PathBuf> {
 /// Builds a program for the Pico on the libraries of another source tree, such as that of a release.
 pub(crate) fn image_on(tree: &Path, name: &str, main: String) -> Result<PathBuf> {
     let mut package = Package::lights()?;
-    package.set(MAIN, main);
+    package.set_program(main);
     append_to_manifest(
         &mut package,
         "[dependencies.raftbare]\npath = \"../../core\"\n",
@@ -215,7 +215,7 @@ pub(super) fn package(name: &str) -> Result<PathBuf> {
 fn package_around(source: &Path) -> Result<Package> {
     let mut package = Package::lights()?;
     let program = example(source)?;
-    package.set(MAIN, program.main);
+    package.set_program(program.main);
     for module in program.modules {
         let file = module.file_name().context("a module has no file name")?;
         let text = fs::read_to_string(&module)?;
@@ -303,7 +303,8 @@ mod tests {
     fn the_pages_show_the_lights_as_they_are() {
         let read = |path| fs::read_to_string(root().join(path)).unwrap();
         let main = read("embedded-example/lights/src/main.rs");
-        assert_eq!(blocks(&read(TUTORIAL), "rust").next(), Some(&*main));
+        let library = read("embedded-example/lights/src/lib.rs");
+        assert!(blocks(&read(TUTORIAL), "rust").eq([&*library, &*main]));
         let script = read("embedded-example/lights/lights.txt");
         assert!(blocks(&read(TUTORIAL), "text").any(|block| block == script));
         let readme = read("embedded-example/README.md");
