@@ -1,8 +1,11 @@
 //! Fills a state that is too large for the default heap, when GP10 goes low. GP15 is high when the state is complete.
+//! Each boot begins with a check of the spare heap.
 #![no_std]
 #![no_main]
 
 extern crate alloc;
+
+mod spare;
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -36,6 +39,7 @@ impl StateMachine for Guests {
 #[embassy_executor::main]
 async fn main(_spawner: Spawner) {
     let (pico, _) = Pico::take_with_heap::<8_000>(pico::heap!(128 * 1024)).await;
+    spare::check(&pico.rest);
     let config = Config::new(pico.id, pico.seed).first_nodes(&[1, 2, 3]);
     let node = GUESTS.run(config, pico.ports, pico.store, pico.rest);
     let mut button = Input::new(pico.pins.gp10, Pull::Up);

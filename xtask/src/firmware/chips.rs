@@ -1,8 +1,10 @@
 //! `cargo xtask chips`: runs unchanged images on the models in `tests/chips`.
 
 use super::{
-    applications, boards, build,
-    package::{LIGHTS, MEMORY_MAP, Package, board_directory},
+    applications,
+    boards::{self, Board},
+    build,
+    package::{LIGHTS, MAIN, MEMORY_MAP, Package, board_directory},
 };
 use crate::{
     setup::python,
@@ -77,7 +79,7 @@ pub(crate) fn test_file(file: &str, programs: &Path) -> Result<()> {
 }
 
 /// Builds the package that `cargo xtask firmware new` writes, also with an edited `apply`. For the Nucleo, also builds it with the
-/// board crate's layout, and padded.
+/// board crate's layout, and padded. For the ESP32-C3, also with a check of its allocator.
 fn build_lights(chip: &Chip) -> Result<()> {
     let board = boards::find(chip.board)?;
     let mut variants = vec![
@@ -92,12 +94,28 @@ fn build_lights(chip: &Chip) -> Result<()> {
         package.edit(MEMORY_MAP, |map| format!("{map}{PADDING}"));
         variants.push(("-padded", package));
     }
+    if chip.board == ESP32.board {
+        variants.push(("-spare", with_check_of_spare_heap(board)?));
+    }
     for (suffix, package) in variants {
         let name = format!("{LIGHTS}-{}{suffix}", chip.board);
         let built = applications::build_for(board, package, &name)?;
         fs::copy(built, target_dir().join(format!("firmware/{name}.elf")))?;
     }
     Ok(())
+}
+
+/// `lights` for the ESP32-C3, which panics at its start if the allocator is wrong about the spare heap.
+fn with_check_of_spare_heap(board: &Board) -> Result<Package> {
+    let mut package = Package::lights_for(board)?;
+    let module = fs::read_to_string(root().join("tests/pico/firmware/spare.rs"))?;
+    package.set("src/spare.rs", module);
+    package.edit(MAIN, |main| {
+        let checked = main.replace("let config =", "spare::check(&esp.rest); let config =");
+        // An unused module does not compile.
+        format!("{checked}\n#[deny(dead_code)]\nmod spare;\n")
+    });
+    Ok(package)
 }
 
 /// The command that runs a Python module in the directory of the models.
