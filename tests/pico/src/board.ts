@@ -43,6 +43,8 @@ export class Board {
   readonly wear = new Wear();
   onByte: (port: Port, byte: number, time: number) => void = () => {};
   onLine: (line: Line) => void = () => {};
+  /** Gets the output of its console as it is, with the echo. */
+  onConsoleBytes: (bytes: Uint8Array) => void = () => {};
   onPin: (pin: number, isHigh: boolean) => void = () => {};
   onBoot: (chip: Chip) => void = () => {};
   onRestart = (restart: Restart): void => {
@@ -160,6 +162,11 @@ export class Board {
     this.console.type(line);
   }
 
+  /** Sends bytes to its console. Without power, they are lost. */
+  writeConsole(bytes: Uint8Array): void {
+    this.console?.write(bytes);
+  }
+
   /** Whether its firmware has yet to take a line that was typed. */
   get hasUnreadInput(): boolean {
     return this.console?.hasUnreadInput ?? false;
@@ -255,7 +262,7 @@ export class Board {
     this.linesBeforeBoot = this.lines.length;
     const chip = new Chip({ flash, random, ...retained });
     this.chip = chip;
-    this.console = new Console(chip, (text) => {
+    const onLine = (text: string): void => {
       if (text.startsWith("* > ")) {
         this.echoes.push(text);
         return;
@@ -263,7 +270,8 @@ export class Board {
       const line = { time: (this.bootTime + chip.clock.nanos) / 1e9, text };
       this.lines.push(line);
       this.onLine(line);
-    });
+    };
+    this.console = new Console(chip, onLine, (bytes) => this.onConsoleBytes(bytes));
     chip.uarts.forEach((uart, port) => {
       uart.onByte = (byte) => {
         if (isConnected(chip, LINKS[port as Port].out))

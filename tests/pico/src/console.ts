@@ -31,6 +31,7 @@ export class Console {
   constructor(
     private readonly chip: Chip,
     private readonly onLine: (line: string) => void,
+    private readonly onBytes: (bytes: Uint8Array) => void = () => {},
   ) {
     this.pollAlarm = chip.rp.clock.createAlarm(() => this.sendInput());
     this.attachHost();
@@ -40,7 +41,10 @@ export class Console {
   private attachHost(): void {
     const { usbCtrl } = this.chip.rp;
     const host = new USBCDC(usbCtrl);
-    host.onSerialData = (bytes) => bytes.forEach((byte) => this.receive(byte));
+    host.onSerialData = (bytes) => {
+      this.onBytes(bytes);
+      bytes.forEach((byte) => this.receive(byte));
+    };
     const forward = usbCtrl.onEndpointWrite;
     usbCtrl.onEndpointWrite = (endpoint, bytes) => {
       const { onResponse } = this;
@@ -60,7 +64,11 @@ export class Console {
   }
 
   type(line: string): void {
-    this.input.push(...Buffer.from(`${line}\r`));
+    this.write(Buffer.from(`${line}\r`));
+  }
+
+  write(bytes: Uint8Array): void {
+    for (const byte of bytes) this.input.push(byte);
     this.hasUnreadInput = true;
     this.pollAlarm.schedule(LATENCY);
   }

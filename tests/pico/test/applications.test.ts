@@ -5,6 +5,7 @@ import { test } from "node:test";
 import type { Board } from "../src/board.js";
 import { Cluster } from "../src/cluster.js";
 import { image } from "./image.js";
+import { play } from "./play.js";
 
 /** The pin with the pump, and the green light of a junction. */
 const OUTPUT = 15;
@@ -50,6 +51,15 @@ test("a board that hangs stops its pump before another board starts one", (t) =>
     t.diagnostic(`no pump runs for ${((cluster.now - stopped) / 1e9).toFixed(1)} s`);
     for (const cable of cables) cable.repair();
   }
+});
+
+test("a board that can send but not receive gives the pump to another one", () => {
+  const script = `never two GP15 high
+    expect one GP15 high
+    cut others to found
+    expect found GP15 low within 2 s
+    expect one GP15 high within 12 s`;
+  play("RAFTBARE_PUMP_UF2", 3, script);
 });
 
 /** Looks at the lights of a junction in each step. Boards 1 and 3 stand at one road, board 2 at the other. */
@@ -119,6 +129,7 @@ test("a board that hangs with green is reset before the other road gets green", 
   assert.deepEqual(two.restarts, ["watchdog"]);
 });
 
+// The program panics at its start if the allocator is wrong about the spare heap.
 test("a state that is too large for the default heap fits into a chosen one, and survives a power cycle", () => {
   const cluster = new Cluster(image("RAFTBARE_ROOMY_UF2"), 3, 46);
   const isComplete = (): boolean => cluster.boards.every((board) => board.isHigh(OUTPUT));

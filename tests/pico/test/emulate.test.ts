@@ -82,6 +82,22 @@ test("expectations tell boards apart by their analog inputs", () => {
   assert.match(check(1, "set 1 GP26 high\nexpect any GP11 high\nexpect one GP11 high"), /error: script:5:/);
 });
 
+test("`never two` fails at an overlap of any length, also during a wait", () => {
+  const check = (code: number, script: string): string =>
+    run(code, SENSOR, `set 1 GP26 high\nset 2 GP26 low\n${script}`, 2);
+  check(0, "never two GP11 high\nwait 1 s\nkill 1\nset 2 GP26 high\ncycle 2\nexpect 2 GP11 high");
+  const overlap = "never two GP11 high\nwait 1 s\nset 2 GP26 high\ncycle 2\nwait 1 ms\nkill 1\nwait 1 s";
+  assert.match(check(1, overlap), /script:7: `never two` fails at 1\.00\d s: boards 1 and 2 have GP11 high/);
+});
+
+test("the wires of a run have each power cut and each restart", () => {
+  const wires = join(directory, "wires");
+  const script = file("script", "expect 1 restart\nkill 1\nkill 1\nstart 1");
+  const options = { program: file("program", elf(DELAY, RESET)), script, boards: 1, seed: 1, wires };
+  assert.equal(emulate(options, { log() {}, warn() {}, error: assert.fail }), 0);
+  assert.deepEqual(readFileSync(wires, "utf8").match(/(?<=power 1 )\w+/g), ["on", "off", "on", "off", "on"]);
+});
+
 test("memory survives the reset after a panic, but not a power failure", () => {
   const note = 0x20001000;
   const program = elf(show(note, 15), write(note, 1 << 15), DELAY, RESET);

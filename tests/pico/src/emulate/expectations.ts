@@ -9,11 +9,35 @@ export class Expectations {
   private readonly consumedLines = new Map<Board, number>();
   private readonly consumedRestarts = new Map<Board, number>();
 
+  /** The pins that only one board may have high. */
+  private readonly exclusivePins = new Set<number>();
+
   constructor(
     private readonly cluster: Ring,
     private readonly timeline: Timeline,
     private readonly selection: Selection,
   ) {}
+
+  /** From now on, fails after each step of time in which two boards have this pin high. A step has at most 20 µs of activity. */
+  neverTwo(pin: number): void {
+    if (this.exclusivePins.has(pin)) return;
+    this.exclusivePins.add(pin);
+    const { cluster } = this;
+    const { onStep } = cluster;
+    const check = (): void => {
+      const ids = cluster.boards.filter((board) => board.isHigh(pin)).map(({ id }) => String(id));
+      if (ids.length < 2) return;
+      const boards = new Intl.ListFormat("en").format(ids);
+      throw new Error(
+        `\`never two\` fails at ${(cluster.now / 1e9).toFixed(3)} s: boards ${boards} have ${pinState(pin, true)}`,
+      );
+    };
+    cluster.onStep = () => {
+      onStep();
+      check();
+    };
+    check();
+  }
 
   /** Consumes all console output so far. */
   skipLines(selector: Selector): void {

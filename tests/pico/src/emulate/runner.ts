@@ -37,7 +37,7 @@ export class ScriptRunner {
     if (cluster.boards.length === 1) cluster.cables[0]?.cut(0);
     for (const board of cluster.boards) {
       board.onRestart = (restart) => {
-        timeline.event(board, `restarts: ${restart === "request" ? "panic, or reset by the firmware" : restart}`);
+        timeline.restart(board, restart === "request" ? "panic, or reset by the firmware" : restart);
         if (this.expectations.unexpectedRestarts(board) >= MAX_UNEXPECTED_RESTARTS)
           this.expectations.checkRestarts(board);
       };

@@ -10,7 +10,7 @@ const DEFAULT_TIMEOUT_MS = 20_000;
 const DEFAULT_PRESS_MS = 100;
 
 const COMMANDS = [
-  ...(["wait", "press", "set", "type", "expect", "forget", "kill", "start", "cycle"] as const),
+  ...(["wait", "press", "set", "type", "expect", "never", "forget", "kill", "start", "cycle"] as const),
   ...(["cut", "loop", "noise", "mend", "install", "swap", "measure", "repeat", "end"] as const),
 ];
 
@@ -88,6 +88,12 @@ class Parser {
       }
       case "expect":
         return this.expectation(tokens);
+      case "never": {
+        tokens.expect("two");
+        const pin = tokens.pin();
+        tokens.expect("high", "on");
+        return (runner) => runner.expectations.neverTwo(pin);
+      }
       case "forget":
         return (runner) => runner.expectations.skipLines("all");
       case "kill":
