@@ -16,7 +16,7 @@ use crate::{
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use std::{
-    fs,
+    env, fs,
     path::{Path, PathBuf},
     process::Command,
 };
@@ -68,6 +68,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
             in_browser(&build, &page)?
                 .arg("scripts/screenshots.ts")
                 .env("RAFTBARE_SCREENSHOTS", screenshots())
+                .env("RAFTBARE_BOARD_RECORDING", record_boards()?)
                 .env("RAFTBARE_KV", workspace::kv_server()?),
         );
     }
@@ -140,7 +141,21 @@ pub(crate) fn with_servers(vitest: &mut Command) -> Result<&mut Command> {
         .env("RAFTBARE_KV", workspace::kv_server()?)
         .env("RAFTBARE_POLL", workspace::example("poll")?)
         .env("RAFTBARE_UF2", firmware::image("pico")?)
+        .env("RAFTBARE_BOARD_RECORDING", record_boards()?)
+        .env("RAFTBARE_LIGHTS_UF2", firmware::image("pico-lights")?)
         .env("RAFTBARE_PICO", firmware::pico_emulator()?))
+}
+
+/// Records the tutorial's script on emulated Picos, as its reader does.
+fn record_boards() -> Result<PathBuf> {
+    let recording = directory().join("lights.jsonl");
+    run_command(
+        program(env::current_exe()?)
+            .args(["firmware", "emulate", "pico-lights"])
+            .args(["--script", "embedded-example/lights/lights.txt", "--record"])
+            .arg(&recording),
+    )?;
+    Ok(recording)
 }
 
 /// The command that runs browser tests on the page.

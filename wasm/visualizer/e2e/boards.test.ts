@@ -5,6 +5,7 @@ import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import {
   DESKTOP,
+  leaderId,
   openDrawers,
   rolesByNode,
   accessibilityViolations,
@@ -26,18 +27,15 @@ interface Cluster {
   readonly boards: readonly Board[];
   found(): void;
   run(ms: number): void;
-  leader(): Board;
   powerOff(board: Board): void;
   powerOn(board: Board): void;
 }
 
-/** Three Picos with the firmware that users install. */
-async function bootstrapBoards(): Promise<Cluster> {
+/** Three Picos with a firmware that users install. */
+async function startBoards(variable: string): Promise<Cluster> {
   const load = (name: string) => import(pathToFileURL(join(requiredEnv("RAFTBARE_PICO"), "dist/src", name)).href);
   const [{ Cluster }, { pages }] = await Promise.all([load("cluster.js"), load("uf2.js")]);
-  const cluster = new Cluster(pages(readFileSync(requiredEnv("RAFTBARE_UF2"))), 3, 1) as Cluster;
-  cluster.found();
-  return cluster;
+  return new Cluster(pages(readFileSync(requiredEnv(variable))), 3, 1);
 }
 
 /** Replaces Web Serial. Each call of `requestPort` returns the port of the next board. */
@@ -110,28 +108,70 @@ async function connectConsoles(page: Page, cluster: Cluster): Promise<() => Prom
   };
 }
 
-test("the page shows a failover of boards from their serial consoles", async () => {
-  const cluster = await bootstrapBoards();
+async function openWithSerial(page: Page): Promise<void> {
+  await page.addInitScript(fakeSerial);
+  await page.reload();
+  await page.getByRole("navigation", { name: "Drawers" }).waitFor();
+  await openDrawers(page, ["Files"]);
+}
+
+test.each([
+  ["the table of settings", "RAFTBARE_UF2"],
+  ["a service", "RAFTBARE_LIGHTS_UF2"],
+])("the page shows a failover of boards with %s from their serial consoles", async (_, variable) => {
+  const cluster = await startBoards(variable);
+  const isService = variable !== "RAFTBARE_UF2";
+  if (isService) cluster.run(2_000);
+  else cluster.found();
   await withPage(DESKTOP, async (page) => {
-    await page.addInitScript(fakeSerial);
-    await page.reload();
-    await page.getByRole("navigation", { name: "Drawers" }).waitFor();
-    await openDrawers(page, ["Files"]);
+    await openWithSerial(page);
     const unplug = await connectConsoles(page, cluster);
     await page.getByRole("button", { name: "Connect a board" }).click();
     const another = page.getByRole("button", { name: "Connect another board" });
     await another.click();
     await another.click();
-    const leader = cluster.leader();
     const role = async (id: number) => (await rolesByNode(page))[id];
-    await expect.poll(() => role(leader.id), { timeout: 30_000 }).toBe("leader");
-    await expect.poll(async () => Object.keys(await rolesByNode(page)), { timeout: 30_000 }).toEqual(["1", "2", "3"]);
+    const roles = async () => Object.values(await rolesByNode(page)).sort();
+    await expect.poll(roles, { timeout: 30_000 }).toEqual(["follower", "follower", "leader"]);
+    const leader = cluster.boards[Number(await leaderId(page)) - 1]!;
+    if (isService) await expect.poll(() => page.locator(".stage").textContent()).toContain(`follows ${leader.id}`);
     cluster.powerOff(leader);
     await expect.poll(() => role(leader.id), { timeout: 30_000 }).toBe("down");
-    await expect.poll(async () => Object.values(await rolesByNode(page)), { timeout: 60_000 }).toContain("leader");
+    await expect.poll(roles, { timeout: 60_000 }).toContain("leader");
     cluster.powerOn(leader);
     await expect.poll(() => role(leader.id), { timeout: 60_000 }).toBe("follower");
     expect(await accessibilityViolations(page)).toEqual([]);
     await unplug();
   });
 });
+
+test("the page says why it shows no board that does not answer", () =>
+  withPage(DESKTOP, async (page) => {
+    await openWithSerial(page);
+    await page.exposeFunction("writeToBoard", () => true);
+    await page.getByRole("button", { name: "Connect a board" }).click();
+    await expect.poll(() => page.getByRole("status").innerText()).toContain("does not answer “status”");
+  }));
+
+test("the recording of emulated boards breaks no rule, and gets no label that it does not tell", () =>
+  withPage(
+    DESKTOP,
+    async (page) => {
+      await page.getByLabel("Recording as a file").setInputFiles(requiredEnv("RAFTBARE_BOARD_RECORDING"));
+      await expect.poll(() => page.locator(".explanation").innerText()).toMatch(/of 3 nodes.*break none/s);
+      const slider = page.getByRole("slider", { name: "Time", exact: true });
+      const end = Number(await slider.getAttribute("max"));
+      const seen = new Set<string>();
+      for (let time = 0; time < end; time += 500_000) {
+        await slider.fill(String(time));
+        const texts = await page
+          .locator(".stage .node :is(.role, .detail, .value-box text), .majorities")
+          .allTextContents();
+        for (const text of texts) seen.add(text.replace(/term \d+/, "term N"));
+      }
+      const told = ["leader", "follower", "candidate", "pre-candidate", "down", "unknown", "term N, log unknown"];
+      expect([...seen].filter((text) => ![...told, "no recorded state", "?", "–", ""].includes(text))).toEqual([]);
+      expect(seen).toContain("leader");
+    },
+    { drawers: ["Files"] },
+  ));

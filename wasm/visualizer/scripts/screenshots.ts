@@ -66,6 +66,13 @@ screenshotTest("storage", [1_440, 810, "light"], "#lesson=asynchronous-storage&s
 screenshotTest("space-time", [1_440, 810, "light"], "#lesson=split-vote&step=4", (page) =>
   openDrawers(page, ["Diagram"]),
 );
+screenshotTest("boards", [1_440, 810, "light"], "", async (page) => {
+  await openDrawers(page, ["Files", "Diagram"]);
+  await page.getByLabel("Recording as a file").setInputFiles(requiredEnv("RAFTBARE_BOARD_RECORDING"));
+  await page.getByText("break none").waitFor();
+  await button(page, "Files").click();
+  await page.getByRole("slider", { name: "Time", exact: true }).fill("3000000");
+});
 
 // These servers really run, so this picture differs each time.
 test("live", async () => {

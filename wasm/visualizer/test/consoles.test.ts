@@ -1,6 +1,9 @@
 import { parseLog } from "raftbare/simulator";
 import { expect, test } from "vitest";
 import { BoardConsole } from "../src/engine/consoles.js";
+import { Playback } from "../src/engine/playback.js";
+import { notesBefore } from "../src/model/describe.js";
+import { stageTable } from "../src/model/stage.js";
 
 const REST = "settings 1/28 frames in 1 out 1";
 
@@ -46,4 +49,36 @@ test("a board without a store says so", () => {
   const board = new BoardConsole();
   const [event] = board.push("ok node 1 frames in 0 out 0 up 5 ms: there is no store yet: `format`\n", 1);
   expect(event).toMatchObject({ node: 1, text: "has no store: type `format`" });
+});
+
+/** The response of a service to `status`, after an alarm about another board. */
+const serviceStatus = (term: string, last: string): string =>
+  `* node 3 is absent: check its power\r\n* this is node 2\r\n${term}* start power stack 9000\r\nok ${last}\r\n`;
+const FOLLOWER = "follower applied 7 erases 0 state 1/4096 heap 1/9 members 1 2 3 degraded";
+
+function shownRow(...responses: string[]): string {
+  const board = new BoardConsole();
+  const { servers, moment } = new Playback(
+    responses.flatMap((text, at) => board.push(text, at)),
+    notesBefore,
+  );
+  return stageTable(servers, moment, true)
+    .rows.map(({ id, name, detail, value }) => `${id} ${name}; ${detail}; ${value}`)
+    .join("\n");
+}
+
+test("a service is shown with its role, term and leader, and with nothing that it does not tell", () => {
+  const follows = serviceStatus("* term 4 leader 1\r\n", FOLLOWER);
+  expect(shownRow(follows, follows)).toBe("2 follower; term 4, follows 1; ?");
+  expect(shownRow(follows, serviceStatus("* term 5 leader 0\r\n", FOLLOWER))).toBe(
+    "2 follower; term 5, log unknown; ?",
+  );
+  expect(shownRow(follows, serviceStatus("", "opening its store"))).toMatch(/^2 unknown/);
+  expect(shownRow(follows, serviceStatus("", "stopped"))).toMatch(/^2 down/);
+});
+
+test("a service of 0.1.12 gets no term", () => {
+  const board = new BoardConsole();
+  board.push(serviceStatus("", FOLLOWER), 0);
+  expect([board.lacksTerm, shownRow(serviceStatus("", FOLLOWER))]).toEqual([true, "2 unknown; no recorded state; ?"]);
 });

@@ -107,6 +107,14 @@ describe("a recording without states", () => {
     expect(headline(playback)).toMatch(/^No leader is known/);
   });
 
+  test("does not crown a leader that asks for pre-votes", () => {
+    const node = run.cluster.leader!;
+    const term = run.moment.outline.get(node)!.currentTerm;
+    const message = `${node} t${term + 1n} #9 PreVoteCall last ${term}/2`;
+    const asks = JSON.stringify({ at: 2_000_000, node, did: "send", to: (node % 3) + 1, message });
+    expect(rows(open([...lines, asks]))[node - 1]).toMatch(`pre-candidate; term ${term},`);
+  });
+
   test("does not crown a leader that has restarted", () => {
     const node = run.cluster.leader!;
     const restart = ["crash", "start"].map((did) => JSON.stringify({ at: 2_000_000, node, did }));

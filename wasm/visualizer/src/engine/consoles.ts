@@ -1,4 +1,4 @@
-import type { Event } from "./recording.js";
+import type { Event, NodeText } from "./recording.js";
 
 interface Position {
   readonly term: number;
@@ -20,12 +20,17 @@ function position(text: string): Position {
 }
 
 /**
- * Turns the serial console of a board that runs the table of settings into events. The board prints what happens and
- * responds to `status`, but its messages to other boards are not visible.
+ * Turns the serial console of a board into events. The table of settings prints what happens, and a service tells its
+ * role, term and leader in response to `status`. The messages to other boards are not visible.
  */
 export class BoardConsole {
+  /** Whether the board is a service whose status lacks the term, as in 0.1.12. */
+  lacksTerm = false;
+  /** The term and the leader in the status that a service is printing. */
+  #service: { readonly term: number; readonly leader: number | undefined } | undefined;
   #rest = "";
   #id: number | undefined;
+  #isService = false;
   #isUp = false;
   #role = "follower";
   #term = 0;
@@ -43,6 +48,11 @@ export class BoardConsole {
     return lines.flatMap((line) => this.#read(line, at));
   }
 
+  /** Whether the board has said which node it is. */
+  get isKnown(): boolean {
+    return this.#id !== undefined;
+  }
+
   /** Reports that the board has stopped responding. */
   end(at: number): readonly Event[] {
     this.#rest = "";
@@ -52,7 +62,11 @@ export class BoardConsole {
   }
 
   #read(line: string, at: number): readonly Event[] {
-    const [, id] = /^(?:ok|\*) node (\d+) /.exec(line) ?? [];
+    const [, serviceId] = /^\* this is node (\d+)$/.exec(line) ?? [];
+    if (serviceId !== undefined) [this.#id, this.#isService, this.#service] = [Number(serviceId), true, undefined];
+    if (this.#isService) return this.#readService(this.#id!, line, at);
+    // A service also prints "* node 2 is absent", about another board.
+    const [, id] = /^(?:ok node|\* node(?= \d+ starts in term)) (\d+) /.exec(line) ?? [];
     if (id !== undefined) this.#id = Number(id);
     if (this.#id === undefined) return [];
     const isNew = !this.#isUp;
@@ -65,6 +79,31 @@ export class BoardConsole {
     const did = isNew || / starts in term /.test(line) ? "start" : "note";
     return [
       { at, node: this.#id, did, to: undefined, text, now: isChanged || isNew ? now : undefined, hidesVote: true },
+    ];
+  }
+
+  #readService(node: number, line: string, at: number): readonly Event[] {
+    const [, term, leader] = /^\* term (\d+) leader (\d+)$/.exec(line) ?? [];
+    if (term !== undefined) this.#service = { term: Number(term), leader: Number(leader) || undefined };
+    const [, role] = /^ok (leader|candidate|follower) applied /.exec(line) ?? [];
+    const [, reason] = /^ok (waiting for its cluster.*|opening its store|stopped|removed)$/.exec(line) ?? [];
+    const event = { at, node, to: undefined, now: undefined };
+    if (role === undefined && reason === undefined) return [];
+    this.lacksTerm = role !== undefined && this.#service === undefined;
+    const isNew = !this.#isUp;
+    const shown = `${role ?? reason} ${JSON.stringify(this.#service)}`;
+    const isChanged = isNew || shown !== this.#shown;
+    [this.#isUp, this.#shown] = [true, shown];
+    if (!isChanged) return [{ ...event, did: "note", text: "" }];
+    if (role !== undefined && this.#service !== undefined) {
+      const status = { ...this.#service, role: role as NodeText["role"] };
+      return [{ ...event, did: isNew ? "start" : "note", text: "", status }];
+    }
+    // A start makes the earlier role unknown.
+    const isDown = reason === "stopped" || reason === "removed";
+    return [
+      { ...event, did: isDown ? "crash" : "start", text: "" },
+      { ...event, did: "note", text: reason ?? `is ${role}` },
     ];
   }
 

@@ -48,6 +48,8 @@ export class Playback implements Timeline {
   readonly #powerChanges = new Map<number, { readonly line: number; readonly isUp: boolean }[]>();
   /** The durable index of each node, at the lines that report it. */
   readonly #durable = new Map<number, { readonly line: number; readonly index: number }[]>();
+  /** The leader that a node has named, by the line of its status. */
+  readonly #leaders = new Map<number, number | undefined>();
   /** The nodes whose state is known. */
   readonly #nodesWithState = new Set<number>();
   /** The nodes whose states leave out their votes. */
@@ -77,6 +79,7 @@ export class Playback implements Timeline {
       const isKnown = this.#nodesWithState.has(node);
       const state = now === undefined ? (isKnown ? undefined : inferStatus(event)) : { ...parseNode(now)!, now };
       this.trace.add({ at, node, did, to, text, state }, line);
+      if (event.status !== undefined) this.#leaders.set(line, event.status.leader);
       if (event.durable !== undefined) {
         const known = this.#durable.get(node) ?? [];
         this.#durable.set(node, known);
@@ -310,6 +313,9 @@ export class Playback implements Timeline {
   /** Returns the leader that a node follows. */
   #leaderOf(id: number, { role, term }: NodeStatus, rows: number): bigint | undefined {
     if (role === "leader") return BigInt(id);
+    const state = this.#stateRow(id, rows);
+    const named = state === undefined ? undefined : this.#leaders.get(this.trace.line(state));
+    if (named !== undefined) return BigInt(named);
     for (const row of this.#received(id, term, ["heartbeat", "append"], rows)) {
       return BigInt(/^\d+/.exec(this.trace.text(row))![0]);
     }
@@ -352,7 +358,8 @@ function noActions(): NodeState["actions"] {
  * Guesses the role of a node without known state from its messages: only leaders send entries, and only candidates ask
  * for votes.
  */
-function inferStatus({ did, text }: Event): NodeStatus | undefined {
+function inferStatus({ did, text, status }: Event): NodeStatus | undefined {
+  if (status !== undefined) return { role: status.role, term: status.term, commit: 0 };
   if (did !== "send") return undefined;
   const [, term, name, commit = 0] = /^\d+ t(\d+) #\d+ (\w+)(?: commit (\d+))?/.exec(text) ?? [];
   const roles: Partial<Record<string, NodeStatus["role"]>> = {
@@ -361,6 +368,8 @@ function inferStatus({ did, text }: Event): NodeStatus | undefined {
     TransferVoteCall: "candidate",
     AppendEntriesReply: "follower",
   };
-  const role = roles[name ?? ""];
+  // A request for a pre-vote names the next term.
+  if (name === "PreVoteCall") return { role: "candidate", term: Math.max(0, Number(term) - 1), commit: 0 };
+  const role = text.endsWith("RequestVoteReply granted") ? "follower" : roles[name ?? ""];
   return role && { role, term: Number(term), commit: Number(commit) };
 }

@@ -15,6 +15,8 @@ export interface Event {
   readonly text: string;
   /** The node after the event, in the notation. */
   readonly now: string | undefined;
+  /** What a board's console tells in the place of `now`. */
+  readonly status?: Pick<NodeText, "role" | "term"> & { readonly leader: number | undefined };
   /** Whether `now` leaves the vote open. */
   readonly hidesVote?: true;
   /** The index of the last entry on the disk, if it is known. */

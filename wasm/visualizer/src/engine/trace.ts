@@ -143,6 +143,8 @@ export class Trace {
   isPreCandidate(row: number): boolean {
     const { role, term } = this.state(row);
     if (role !== "candidate") return false;
+    // Without recorded states, a state follows the message that has revealed it.
+    if (this.kind(row - 1) === "send" && this.text(row - 1).includes(" PreVoteCall ")) return true;
     let before = this.stateBefore(this.node(row), row);
     while (before !== undefined && this.state(before).term === term) {
       if (this.state(before).role !== "candidate") return true;

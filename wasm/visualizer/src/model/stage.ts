@@ -113,8 +113,10 @@ function witnessedOf({ witnessed }: Row): StageRow["witnessed"] {
   return witnessed && { ...witnessed, term: Number(witnessed.term), index: Number(witnessed.index) };
 }
 
-function unknownDetail({ id, disk }: ServerState, { unknown }: VisibleMoment): string {
-  return unknown?.roles.has(Number(id)) ? "no recorded state" : `term ${disk.currentTerm}, log unknown`;
+function unknownDetail({ id, node, disk }: ServerState, { unknown }: VisibleMoment): string {
+  if (unknown?.roles.has(Number(id))) return "no recorded state";
+  const leader = node?.role === "follower" && unknown?.messages ? node.leaderId : undefined;
+  return `term ${disk.currentTerm}, ${leader === undefined ? "log unknown" : `follows ${leader}`}`;
 }
 
 function detailOf(

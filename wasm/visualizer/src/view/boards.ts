@@ -23,7 +23,14 @@ const serial = (navigator as { readonly serial?: Serial }).serial;
 /** Any speed will do: the console is a USB device. */
 const BAUD = 115_200;
 const POLL_MS = 250;
+/** A board answers `status` within milliseconds, but waits three seconds after a crash. */
+const SILENCE_MS = 5_000;
 const RECONNECT_MS = 1_000;
+
+const SILENT =
+  "The board does not answer “status”. Choose the port of its console. Your own firmware must run Service::console there.";
+const LACKS_TERM =
+  "This board's status has no term, so its role cannot be shown. Build its firmware with raftbare 0.1.13 or later.";
 
 let live: Live | undefined;
 /** How many boards are connected. */
@@ -54,17 +61,16 @@ async function watch(port: SerialPort): Promise<void> {
   do {
     try {
       await port.open({ baudRate: BAUD });
-      message.value = "";
+      message.value = board.isKnown ? "" : "Waiting for the board's status…";
       boards.value += 1;
       await read(port, board);
     } catch (error) {
-      if (live === undefined)
-        message.value = `The board cannot be read: ${error instanceof Error ? error.message : error}`;
+      if (!board.isKnown) message.value = `The board cannot be read: ${error instanceof Error ? error.message : error}`;
     }
     show(board.end(now()));
     await port.close().catch(() => {});
     await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
-  } while (isShown());
+  } while (isShown() && board.isKnown);
 }
 
 function isShown(): boolean {
@@ -77,8 +83,11 @@ async function read(port: SerialPort, board: BoardConsole): Promise<void> {
   const writer = port.writable!.getWriter();
   const writeLine = (line: string): Promise<void> => writer.write(new TextEncoder().encode(`${line}\r`));
   const decoder = new TextDecoder();
+  const openedAt = performance.now();
   const timer = setInterval(() => {
-    if (live !== undefined && !isShown()) void reader.cancel();
+    const isSilent = !board.isKnown && performance.now() > openedAt + SILENCE_MS;
+    if (isSilent || board.lacksTerm) message.value = isSilent ? SILENT : LACKS_TERM;
+    if (isSilent || (live !== undefined && !isShown())) void reader.cancel();
     else writeLine("status").catch(() => {});
   }, POLL_MS);
   try {
@@ -86,7 +95,9 @@ async function read(port: SerialPort, board: BoardConsole): Promise<void> {
     for (;;) {
       const { value, done } = await reader.read();
       if (done) return;
+      const wasKnown = board.isKnown;
       show(board.push(decoder.decode(value, { stream: true }), now()));
+      if (board.isKnown && !wasKnown) message.value = "";
     }
   } finally {
     clearInterval(timer);

@@ -79,7 +79,7 @@ export function RecordingPanel() {
           <button
             type="button"
             onClick={() => void connectBoard()}
-            title="Choose the console of a board with the table of settings"
+            title="Choose the serial port with the console of a board"
           >
             Connect a board
           </button>

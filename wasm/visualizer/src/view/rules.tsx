@@ -60,6 +60,7 @@ export function Rules() {
     <section class="card break-it" aria-label="Guarantees">
       <h2>Guarantees, and the rules behind them</h2>
       <p>{verdict()}</p>
+      {broken.length > 0 && <p>A lost disk, missing lines, or two clusters in one recording can look like that too.</p>}
       <ul class="guarantees">
         {broken.map((violation) => (
           <BrokenRule
