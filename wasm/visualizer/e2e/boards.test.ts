@@ -170,7 +170,7 @@ test("the recording of emulated boards breaks no rule, and gets no label that it
         for (const text of texts) seen.add(text.replace(/term \d+/, "term N"));
       }
       const told = ["leader", "follower", "candidate", "pre-candidate", "down", "unknown", "term N, log unknown"];
-      expect([...seen].filter((text) => ![...told, "no recorded state", "?", "–", ""].includes(text))).toEqual([]);
+      expect([...seen].filter((text) => ![...told, "not recorded", "?", "–", ""].includes(text))).toEqual([]);
       expect(seen).toContain("leader");
     },
     { drawers: ["Files"] },

@@ -27,7 +27,7 @@ const GOALS: Record<string, (nodes: Nodes, script: string) => boolean> = {
   reads: (_, script) => /^read [23]$/m.test(script),
   "log-repair": (nodes) => withRole(nodes, "leader").some(({ log }) => log.length === node(nodes, 7).log.length),
   "election-restriction": (nodes) => ["candidate", "leader"].includes(node(nodes, 5).role) && node(nodes, 5).term > 3,
-  "figure-8": (nodes) => node(nodes, 1).commitIndex >= 4,
+  "figure-8": (nodes) => nodes.some(({ commitIndex }) => commitIndex >= 4),
   "joint-consensus": (_, script) => script.match(/^config /gm)!.length > 1,
   snapshots: (nodes) => node(nodes, 2).snapshotIndex !== undefined,
   "stable-leadership": (_, script) => /^cut /m.test(script.slice(script.lastIndexOf("\nmend"))),

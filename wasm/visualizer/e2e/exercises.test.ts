@@ -56,6 +56,21 @@ test("an action at the end of the last step is the user's own run, and the exerc
     { ...at("election&step=8&lecture"), keepsViewport: true },
   ));
 
+test("an exercise that can no longer be solved says so, until the user goes back in time", () =>
+  withPage(
+    DESKTOP,
+    async (page) => {
+      await takeOverFrames(page);
+      for (const name of ["2 off", "1 on", "3 on"]) await button(page, `Switch node ${name}`).dispatchEvent("click");
+      await passTime(page, 20_000);
+      expect(await narration(page)).toContain("Press “Start over”");
+      await page.keyboard.press("+");
+      await page.getByRole("slider", { name: "Time" }).press("Home");
+      expect(await narration(page)).not.toContain("Start over");
+    },
+    at("agreement&step=9"),
+  ));
+
 test("an exercise that waits for a stalled timer says so", () =>
   withPage(
     REDUCED_MOTION,

@@ -10,26 +10,30 @@ withBrowser();
 const goInHistory = (page: Page, by: number) => page.evaluate((by) => history.go(by), by);
 const stage = (page: Page) => page.locator(".stage").getAttribute("aria-label");
 
-test("after the lesson's own “Back”, the browser's Back goes to a still earlier step", () =>
-  withPage(
-    REDUCED_MOTION,
-    async (page) => {
-      const step = () => page.locator(".lesson .count").innerText();
-      await press(page, "nnnnbb");
-      expect(await step()).toBe("3 of 9");
-      await goInHistory(page, -1);
-      await expect.poll(step).toBe("2 of 9");
-      await goInHistory(page, 1);
-      await expect.poll(step).toBe("3 of 9");
-    },
-    { hash: "#lesson=election", drawers: [] },
-  ));
+test.each(["nnnb", "nnnnbb"])(
+  "after the keys %s of a lesson, the browser's Back goes to a still earlier step",
+  (keys) =>
+    withPage(
+      REDUCED_MOTION,
+      async (page) => {
+        const step = () => page.locator(".lesson .count").innerText();
+        await press(page, keys);
+        expect(await step()).toBe("3 of 9");
+        await goInHistory(page, -1);
+        await expect.poll(step).toBe("2 of 9");
+        await goInHistory(page, 1);
+        await expect.poll(step).toBe("3 of 9");
+      },
+      { hash: "#lesson=election", drawers: [] },
+    ),
+);
 
 test.each([
   ["Two leaders", (page: Page) => button(page, "Two leaders").click()],
   ["Calm cluster", (page: Page) => button(page, "Calm cluster").click()],
   ["New cluster of", (page: Page) => page.getByLabel("New cluster of").selectOption("2")],
   ["a lesson", (page: Page) => button(page, /Electing a leader/).click()],
+  ["a recording", (page: Page) => drop(page, { "one.jsonl": '{"at":1,"node":1,"did":"start"}' })],
   ["a file", (page: Page) => drop(page, { "one.txt": "start 1" })],
 ])("Back returns to the run that %s has discarded", (_, discard) =>
   withPage(
@@ -50,6 +54,24 @@ test.each([
   ),
 );
 
+test.each(["Start over", "Next lesson", "Leave the lesson"])(
+  "Back returns to the attempt that “%s” has discarded",
+  (name) =>
+    withPage(
+      REDUCED_MOTION,
+      async (page) => {
+        const headline = () => page.locator(".headline").innerText();
+        await press(page, "2s");
+        expect(await headline()).toContain("Done!");
+        await button(page, name).click();
+        expect(await headline()).not.toContain("Done!");
+        await goInHistory(page, -1);
+        await expect.poll(headline).toContain("Done!");
+      },
+      { hash: "#lesson=snapshots&step=7", drawers: [] },
+    ),
+);
+
 test("the address of a run that is too long for it does not pass for a link", () =>
   withPage(
     DESKTOP,
@@ -58,7 +80,7 @@ test("the address of a run that is too long for it does not pass for a link", ()
       await drop(page, { "long.txt": `start 1,2\n${"#: seed 1\n".repeat(20_000)}` });
       await expect.poll(() => page.locator(".stage .node").count()).toBe(2);
       await pause(page);
-      await expect.poll(() => hash(page)).toMatch(/^#kept=/);
+      await expect.poll(() => hash(page)).toMatch(/^#kept$/);
       const other = await page.context().newPage();
       await other.goto(PAGE_URL + (await hash(page)));
       expect(await other.locator(".headline").innerText()).toContain("Copy link");

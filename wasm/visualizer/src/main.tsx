@@ -1,4 +1,5 @@
 import { render } from "preact";
+import { onNavigation } from "./view/address.js";
 import { App } from "./view/app.js";
 import { startChecks } from "./view/checks.js";
 import { startClock } from "./view/clock.js";
@@ -43,4 +44,4 @@ startProgress();
 startChecks();
 startHistory();
 startSharing();
-addEventListener("hashchange", () => void openHash());
+onNavigation(() => void openHash());

@@ -80,5 +80,5 @@ test("a service is shown with its role, term and leader, and with nothing that i
 test("a service of 0.1.12 gets no term", () => {
   const board = new BoardConsole();
   board.push(serviceStatus("", FOLLOWER), 0);
-  expect([board.lacksTerm, shownRow(serviceStatus("", FOLLOWER))]).toEqual([true, "2 unknown; no recorded state; ?"]);
+  expect([board.lacksTerm, shownRow(serviceStatus("", FOLLOWER))]).toEqual([true, "2 unknown; not recorded; ?"]);
 });

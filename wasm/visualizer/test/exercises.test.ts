@@ -6,6 +6,7 @@ import {
   changeVoters,
   crash,
   freezeDisk,
+  lose,
   release,
   restart,
   send,
@@ -53,7 +54,12 @@ const ANSWERS: Record<string, { right: Cue[]; wrong: Cue[]; isWrongFinal?: true 
     right: [timeOut(5)],
     wrong: [(run) => crash(...ids(run).filter((id) => id !== 5 && run.moment.outline.get(id)))(run), timeOut(5)],
   },
-  "figure-8": { right: [release(1, 2, 3)], wrong: [crash(1)], isWrongFinal: true },
+  // Once the entry has arrived, the crash of node 1 does no harm.
+  "figure-8": {
+    right: [release(1, 2, 3), wait(20), crash(1), timeOut(2)],
+    wrong: [crash(1), lose(1, 2, 3), restart(5), timeOut(5), wait(100), timeOut(5)],
+    isWrongFinal: true,
+  },
   "joint-consensus": { right: [changeVoters(1, [1, 4, 5], [1, 4])], wrong: [changeVoters(1, [1, 4, 5], [1, 5])] },
   // Node 2 gets the leader's snapshot, and takes none.
   snapshots: { right: [takeSnapshot(2)], wrong: [crash(2), send(1, 3), wait(200), takeSnapshot(1), restart(2)] },

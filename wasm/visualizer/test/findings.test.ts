@@ -82,6 +82,19 @@ test("a running cluster is not blamed for the gaps in the summary of its past", 
   expect(broken([...summary, { cut: [] }, elected])).toEqual([]);
 });
 
+test("a leader that was killed, and so has recorded no crash, does not go on leading", () => {
+  const run = runningCluster(3, 1_000_000);
+  const killed = run.cluster.leader!;
+  run.cluster.crash(killed);
+  run.runTo(3_000_000);
+  const isRecorded = (line: string) => !/"did":"(crash|drop)"/.test(line);
+  const playback = open(linesOf(run).filter(isRecorded));
+  expect(headline(playback)).toMatch(`Node ${run.cluster.leader} leads`);
+  expect(stageTable(playback.servers, playback.moment, true).rows[killed - 1]!.name).toBe("unknown");
+  playback.seekTime(900_000);
+  expect(headline(playback)).toMatch(`Node ${killed} leads`);
+});
+
 describe("a recording without states", () => {
   const run = runningCluster(3, 1_000_000);
   const lines = linesOf(run).map((line) => JSON.stringify({ ...JSON.parse(line), now: undefined }));
@@ -103,7 +116,7 @@ describe("a recording without states", () => {
     );
     expect(headline(playback)).toBe(`Node ${run.cluster.leader} leads term ${term}.`);
     playback.seekTime(1_000);
-    expect(rows(playback)).toEqual(Array(3).fill("unknown; no recorded state; ?"));
+    expect(rows(playback)).toEqual(Array(3).fill("unknown; not recorded; ?"));
     expect(headline(playback)).toMatch(/^No leader is known/);
   });
 

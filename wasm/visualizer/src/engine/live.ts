@@ -13,6 +13,7 @@ const WAIT_MS = 200;
 export class Live extends Playback {
   /** The nodes that are cut off. */
   cut: ReadonlySet<number> = new Set();
+  protected override silences = [];
   #shown = new Map<number, Flight>();
 
   override get isOver(): boolean {

@@ -15,6 +15,7 @@ import { arrivalOfLost } from "./flight.js";
 import { type ReceivedVotes, type Note, startMoment } from "./moment.js";
 import { type Event, parseNode, payloadOf, withGrant } from "./recording.js";
 import { MAX_NOTES } from "./notes.js";
+import { type Silence, silencesOf } from "./silences.js";
 import type { Timeline, Unknown, VisibleMoment } from "./timeline.js";
 import { type MessageKind, type NodeStatus, Trace } from "./trace.js";
 import { END } from "./witness.js";
@@ -54,6 +55,8 @@ export class Playback implements Timeline {
   readonly #nodesWithState = new Set<number>();
   /** The nodes whose states leave out their votes. */
   readonly #nodesWithoutVote = new Set<number>();
+  /** Empty for a running cluster, which reports its crashes. */
+  protected silences: readonly Silence[];
   #hasMessages = false;
   #ids: readonly number[] = [];
   #lines = 0;
@@ -63,6 +66,7 @@ export class Playback implements Timeline {
   constructor(events: readonly Event[], describe: Describer) {
     this.#describe = describe;
     this.append(events);
+    this.silences = silencesOf(this.trace);
     this.seek(this.length);
   }
 
@@ -187,8 +191,11 @@ export class Playback implements Timeline {
     return { roles: new Set(roles), logs: new Set(logs), votes, messages: !this.#hasMessages };
   }
 
-  /** The row with the state of a node. A state from before its last start is outdated. */
+  /** The row with the state of a node. A state from before its last start, or before a silence, is outdated. */
   #stateRow(id: number, rows: number): number | undefined {
+    const at = rows === 0 ? 0 : this.trace.at(rows - 1);
+    const isSilent = this.silences.some(({ node, from, until }) => node === id && from <= at && at < until);
+    if (isSilent && this.#isUp(id)) return undefined;
     const row = this.trace.stateBefore(id, rows);
     const start = this.#powerChanges.get(id)?.findLast(({ line, isUp }) => isUp && line < this.#lines);
     return row !== undefined && this.trace.line(row) >= (start?.line ?? 0) ? row : undefined;

@@ -159,6 +159,14 @@ export class Run implements Timeline {
     return lines < this.length && isNaming(this.history.line(lines));
   }
 
+  /** Plays the further lines of a run that begins like this one. Does nothing if it begins otherwise. */
+  continueAs({ history, cluster }: Run): void {
+    const { length } = this;
+    for (let line = 0; line < length; line += 1) if (history.line(line) !== this.history.line(line)) return;
+    for (let line = length; line < history.length; line += 1) this.cluster.act(history.line(line), history.at(line));
+    this.seek(this.length, cluster.time);
+  }
+
   /** Ends the run at the present time, with all lines of that time. */
   close(): void {
     this.runTo(this.cluster.time);

@@ -22,6 +22,7 @@ import {
   until,
   wait,
 } from "./cues.js";
+import { getsCommittedAt } from "./goals.js";
 import type { Lesson } from "./lesson.js";
 import { allHave, commits, has, lastTerms, node } from "./conditions.js";
 
@@ -34,11 +35,6 @@ function calls(moment: Moment, id: number) {
 /** Node 1 knows that the node `id` has x = 7. */
 function matches(moment: Moment, id: number): boolean {
   return node(moment, 1)?.matchIndexes.get(BigInt(id)) === 3n;
-}
-
-/** Only as the leader of term 4 can node 1 commit the entry of that term by counting. */
-function stillLeads(moment: Moment): boolean {
-  return has("leader", 1)(moment) && node(moment, 1)?.currentTerm === 4n;
 }
 
 const OLD_ENTRY = { entry: "x = 7", knownTo: 1 };
@@ -162,10 +158,7 @@ export const figure8: Lesson = {
     drawer: "Messages",
     speed: 0.01,
     code: { excerpt: commit, lines: ["index < leader.term_start()", "self.commit_index.max(index)"] },
-    goal: {
-      isReached: (moment) => stillLeads(moment) && commits(1, 4)(moment),
-      isLost: (moment) => !stillLeads(moment),
-    },
-    done: "A majority now ends with term 4, and would refuse node 5. So that entry is committed, and x = 7 with it.",
+    goal: getsCommittedAt(4n, 4n),
+    done: "A majority has the entry of term 4, and would refuse node 5. So it is committed, and x = 7 with it.",
   },
 };

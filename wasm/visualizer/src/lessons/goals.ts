@@ -10,16 +10,31 @@ export function getsCommitted(command: string): Goal {
     isReached: ({ committed }) => committed.some((known) => known.command === command),
     isLost(moment) {
       const [position] = [...moment.commands].find(([, text]) => text === command)!;
-      const term = BigInt(position.split("/")[0]!);
-      // An entry of a later term commits all entries before it, and no entry of an earlier term can follow it.
-      return [...moment.outline].some(
-        ([id, state]) =>
-          state !== undefined &&
-          state.currentTerm > term &&
-          (node(moment, id)!.log.entries.getTerm(state.commitIndex) ?? 0n) > term,
-      );
+      return hasCommitAfter(moment, BigInt(position.split("/")[0]!));
     },
   };
+}
+
+/** The entry at this position is committed, by whichever leader. */
+export function getsCommittedAt(term: bigint, index: bigint): Goal {
+  return {
+    isReached: (moment) =>
+      [...moment.outline].some(
+        ([id, state]) =>
+          state !== undefined && state.commitIndex >= index && node(moment, id)!.log.entries.getTerm(index) === term,
+      ),
+    isLost: (moment) => hasCommitAfter(moment, term),
+  };
+}
+
+/** An entry of a later term is committed. No entry of this term can follow it, so one that is not committed now never is. */
+function hasCommitAfter(moment: Moment, term: bigint): boolean {
+  return [...moment.outline].some(
+    ([id, state]) =>
+      state !== undefined &&
+      state.currentTerm > term &&
+      (node(moment, id)!.log.entries.getTerm(state.commitIndex) ?? 0n) > term,
+  );
 }
 
 /** The notes with this text since the start of the exercise. */

@@ -114,7 +114,7 @@ function witnessedOf({ witnessed }: Row): StageRow["witnessed"] {
 }
 
 function unknownDetail({ id, node, disk }: ServerState, { unknown }: VisibleMoment): string {
-  if (unknown?.roles.has(Number(id))) return "no recorded state";
+  if (unknown?.roles.has(Number(id))) return "not recorded";
   const leader = node?.role === "follower" && unknown?.messages ? node.leaderId : undefined;
   return `term ${disk.currentTerm}, ${leader === undefined ? "log unknown" : `follows ${leader}`}`;
 }

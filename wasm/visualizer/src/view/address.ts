@@ -16,6 +16,12 @@ let retry: ReturnType<typeof setTimeout> | undefined;
 /** The fragment that the page has written or opened last. After a link or Back, the address differs until its event. */
 let known = "";
 
+/** Calls a function when the user has gone to another address, or to another entry with the same address. */
+export function onNavigation(open: () => void): void {
+  addEventListener("hashchange", open);
+  addEventListener("popstate", () => location.hash === known && history.state !== null && open());
+}
+
 /** Call this when the page opens what the address names. */
 export function acceptHash(): void {
   cancelPendingHash();
@@ -29,14 +35,16 @@ export function acceptHash(): void {
 function writeHash(hash: string, how: "pushState" | "replaceState", state: EntryState): void {
   cancelPendingHash();
   const isUserLeaving = location.hash !== known;
-  const isWritten = known.slice(1) === hash && history.state !== null;
+  const isSame = known.slice(1) === hash;
+  const isWritten =
+    isSame && how === "replaceState" && history.state !== null && entryState().scenario === state.scenario;
   if (isUserLeaving || isWritten) return;
   try {
     history[how](state, "", `#${hash}`);
   } catch (error) {
     if (!(error instanceof DOMException && error.name === "SecurityError")) throw error;
   }
-  if (location.hash === known) retry = setTimeout(() => writeHash(hash, how, state), RETRY_MS);
+  if (!isSame && location.hash === known) retry = setTimeout(() => writeHash(hash, how, state), RETRY_MS);
   known = location.hash;
 }
 

@@ -3,15 +3,15 @@
 import { batch, effect } from "@preact/signals";
 import { scenarioText } from "../engine/scenario.js";
 import { entryState, pushHash, replaceHash } from "./address.js";
-import { lesson, lessonHash, stepIndex } from "./lesson-state.js";
+import { isExercise, lesson, lessonHash, stepIndex } from "./lesson-state.js";
 import { isWatchAddress } from "./live.js";
-import { branch } from "./store.js";
+import { branch, recording } from "./store.js";
 
 /** Firefox refuses a larger entry. */
 const MAX_KEPT_CHARACTERS = 8_000_000;
 
-/** The address of an entry that holds its run itself. Each is new, because only a change of the address has an event. */
-export const KEPT = /^#kept=/;
+/** The fragment of an entry that holds its run itself. */
+export const KEPT = "kept";
 
 /** The shown entry. */
 interface Visit {
@@ -32,19 +32,21 @@ export function beginVisit(): void {
 }
 
 /** Puts a run into the shown entry. Unlike a link, that needs no time to compress, but works only in this tab. */
-export function keepInEntry(scenario: string): void {
-  const name = `kept=${Math.round(performance.timeOrigin + performance.now()).toString(36)}`;
-  replaceHash(name, scenario.length <= MAX_KEPT_CHARACTERS ? scenario : undefined);
+export function keepInEntry(scenario: string, hash = KEPT): void {
+  replaceHash(hash, scenario.length <= MAX_KEPT_CHARACTERS ? scenario : undefined);
 }
 
-/** Calls a function that discards the run, so that Back returns to the shown moment. Does nothing more if it throws. */
+/** Calls a function that may replace the user's run. If it does, Back returns to the shown moment. */
 export function undoably(discard: () => void): void {
-  const isNamedByAddress = lesson.value !== undefined || isWatchAddress();
-  const scenario = isNamedByAddress ? undefined : scenarioText(branch.value.run);
+  const { run } = branch.value;
+  const hash = lessonHash();
+  const isAttempt = isExercise.value && run.moment.lines > run.first.lines;
+  const isNamedByAddress = (hash !== undefined && !isAttempt) || isWatchAddress();
+  const scenario = isNamedByAddress ? undefined : scenarioText(run);
   batch(() => {
     discard();
-    if (scenario === undefined) return;
-    keepInEntry(scenario);
+    if (scenario === undefined || (branch.value.run === run && recording.value === undefined)) return;
+    keepInEntry(scenario, hash);
     visit = undefined;
   });
   updateEntry();

@@ -2,6 +2,7 @@ import { Playback } from "../engine/playback.js";
 import { isRecording, parseRecording } from "../engine/recording.js";
 import { MAX_BYTES, decode } from "../engine/text.js";
 import { notesBefore } from "../model/describe.js";
+import { undoably } from "./history.js";
 import { openScenario } from "./scenario.js";
 import { message, watchRecording } from "./store.js";
 
@@ -23,7 +24,7 @@ export async function openFiles(files: readonly File[]): Promise<void> {
     }
     name = files.map((file) => file.name).join(", ");
     const playback = new Playback(parseRecording(texts.join("\n")), notesBefore);
-    watchRecording({ name, playback });
+    undoably(() => watchRecording({ name, playback }));
     message.value = "This is the end of the recording; go back in time to see what led to it.";
   } catch (error) {
     message.value = `${name} cannot be shown: ${error instanceof Error ? error.message : error}`;

@@ -49,7 +49,7 @@ export function ScenarioPanel() {
         rows={8}
         spellcheck={false}
         value={text.value}
-        placeholder={"start 1,2,3\nfound 1 {1,2,3}\nsettle"}
+        placeholder={"start 1,2,3\ncreate 1 {1,2,3}\nsettle"}
         onInput={(event) => (text.value = event.currentTarget.value)}
       />
       <div class="row">
