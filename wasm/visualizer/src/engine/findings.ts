@@ -1,7 +1,7 @@
 // What the checker of `core/rules` has found in a recording.
 
 import type { Broken } from "raftbare/simulator";
-import type { Event } from "./recording.js";
+import type { Event, Source } from "./recording.js";
 
 /** The result for one rule, as the checker reports it. */
 export interface RuleResult {
@@ -45,13 +45,13 @@ export class CheckerInput {
 
   /** The events since the last call. The page sorts events by time, but the checker needs them as they were written. */
   takeNew(): string[] {
-    const sources = this.#events
-      .slice(this.#seen)
-      .flatMap(({ source }, at) => (source === undefined ? [] : { ...source, line: this.#seen + at }))
-      .sort((one, other) => one.place - other.place);
+    const sourceOf = (line: number): Source => this.#events[line]!.source!;
+    const lines = Array.from({ length: this.#events.length - this.#seen }, (_, at) => this.#seen + at)
+      .filter((line) => this.#events[line]!.source !== undefined)
+      .sort((one, other) => sourceOf(one).place - sourceOf(other).place);
     this.#seen = this.#events.length;
-    for (const { line } of sources) this.#lines.push(line);
-    return sources.map(({ json }) => json);
+    for (const line of lines) this.#lines.push(line);
+    return lines.map((line) => sourceOf(line).json);
   }
 
   /** Locates the violations of a report in the recording. */
