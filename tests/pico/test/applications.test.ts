@@ -62,6 +62,15 @@ test("a board that can send but not receive gives the pump to another one", () =
   play("RAFTBARE_PUMP_UF2", 3, script);
 });
 
+test("the word `leader` in a status finds the leader, which the others name", () => {
+  const script = `wait 3 s
+    type all status
+    wait 100 ms
+    expect one "leader"
+    expect others " follows "`;
+  play("RAFTBARE_PUMP_UF2", 3, script);
+});
+
 /** Looks at the lights of a junction in each step. Boards 1 and 3 stand at one road, board 2 at the other. */
 class Junction {
   /** How often the lights have changed. */

@@ -14,6 +14,8 @@ function sleep(ms: number): void {
 
 /** Offers the console of each board on a TCP port of this machine, and holds the boards back to real time. */
 export class Listener {
+  /** The real time that the boards have lost, because the host is too slow. */
+  lostMs = 0;
   private readonly worker: Worker;
   private readonly channel;
   /** The time of the host that stands for the emulated time 0, in milliseconds. */
@@ -52,7 +54,9 @@ export class Listener {
     this.updated = now;
     const ahead = this.origin + now / MS - performance.now();
     if (ahead > 0) sleep(ahead);
-    else this.origin += Math.max(0, -ahead - MAX_LAG_MS);
+    const lost = Math.max(0, -ahead - MAX_LAG_MS);
+    this.origin += lost;
+    this.lostMs += lost;
     for (let message = this.receive(); message !== undefined; message = this.receive()) {
       if ("bytes" in message) this.cluster.board(message.board).writeConsole(message.bytes);
     }
