@@ -108,7 +108,7 @@ test("a scenario is dropped on the page, in UTF-16 with Windows line ends", () =
     const text = "start 1,2,3\r\nfound 1 {1,2,3}\r\nsettle\r\n";
     await drop(page, { "scenario.raft": Buffer.from(text, "utf16le") });
     const status = page.getByRole("status");
-    await expect.poll(() => status.innerText()).toMatch(/This is the end of the scenario/);
+    await expect.poll(() => status.innerText()).toMatch(/The scenario has opened at its end/);
     expect(await rolesByNode(page)).toEqual({ 1: "leader", 2: "follower", 3: "follower" });
     await drop(page, { "scenario.txt": Buffer.from("start 1\n# Größe\n", "latin1") });
     await expect.poll(() => status.innerText()).toMatch(/line 2: this is not UTF-8: save the file as UTF-8/);
@@ -127,7 +127,7 @@ test("recordings are dropped on the page, and an invalid file is rejected with t
       '{"at":1500,"node":8,"did":"overheated"}',
     ];
     await drop(page, { "8.jsonl": lines.pop()!, "7.jsonl": Buffer.from(lines.join("\r\n"), "utf16le") });
-    await expect.poll(() => status.innerText()).toMatch(/This is the end of the recording/);
+    await expect.poll(() => status.innerText()).toMatch(/The recording has opened at its end/);
     expect(await rolesByNode(page)).toEqual({ 7: "candidate", 8: "unknown" });
     expect(await page.getByRole("log").innerText()).toMatch(/8: overheated\.[\s\S]*7 stands for election in term 2/);
   }));

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { BoardConsole } from "../src/engine/consoles.js";
 import { Playback } from "../src/engine/playback.js";
 import { notesBefore } from "../src/model/describe.js";
+import { situation } from "../src/model/situation.js";
 import { stageTable } from "../src/model/stage.js";
 
 const REST = "settings 1/28 frames in 1 out 1";
@@ -68,13 +69,22 @@ function shownRow(...responses: string[]): string {
 }
 
 test("a service is shown with its role, term and leader, and with nothing that it does not tell", () => {
-  const follows = serviceStatus("* term 4 leader 1\r\n", FOLLOWER);
+  const follows = serviceStatus("* term 4 follows 1\r\n", FOLLOWER);
   expect(shownRow(follows, follows)).toBe("2 follower; term 4, follows 1; ?");
-  expect(shownRow(follows, serviceStatus("* term 5 leader 0\r\n", FOLLOWER))).toBe(
-    "2 follower; term 5, log unknown; ?",
-  );
+  expect(shownRow(follows, serviceStatus("* term 5\r\n", FOLLOWER))).toBe("2 follower; term 5, log unknown; ?");
   expect(shownRow(follows, serviceStatus("", "opening its store"))).toMatch(/^2 unknown/);
   expect(shownRow(follows, serviceStatus("", "stopped"))).toMatch(/^2 down/);
+});
+
+test("a follower alone names its leader, and loses its role when it no longer answers", () => {
+  const playback = new Playback(
+    new BoardConsole().push(serviceStatus("* term 4 follows 1\r\n", FOLLOWER), 0),
+    notesBefore,
+  );
+  expect(situation(playback.servers, playback.moment).headline).toMatch(/^No leader is known.*follows node 1/);
+  playback.append([{ at: 3_000_000, node: 3, did: "start", to: undefined, text: "", now: undefined }]);
+  playback.seek(playback.length);
+  expect(playback.moment.unknown!.roles).toContain(2);
 });
 
 test("a service of 0.1.12 gets no term", () => {

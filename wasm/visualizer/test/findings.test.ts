@@ -128,6 +128,11 @@ describe("a recording without states", () => {
     expect(rows(open([...lines, asks]))[node - 1]).toMatch(`pre-candidate; term ${term},`);
   });
 
+  test("does not crown a leader that has long sent nothing", () => {
+    const note = JSON.stringify({ at: 4_000_000, node: run.cluster.leader, did: "note", text: "stopped" });
+    expect(headline(open([...lines, note]))).toMatch(/^No leader is known/);
+  });
+
   test("does not crown a leader that has restarted", () => {
     const node = run.cluster.leader!;
     const restart = ["crash", "start"].map((did) => JSON.stringify({ at: 2_000_000, node, did }));

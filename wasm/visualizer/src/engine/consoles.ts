@@ -83,27 +83,28 @@ export class BoardConsole {
   }
 
   #readService(node: number, line: string, at: number): readonly Event[] {
-    const [, term, leader] = /^\* term (\d+) leader (\d+)$/.exec(line) ?? [];
-    if (term !== undefined) this.#service = { term: Number(term), leader: Number(leader) || undefined };
+    const [, term, leader] = /^\* term (\d+)(?: follows (\d+))?$/.exec(line) ?? [];
+    if (term !== undefined)
+      this.#service = { term: Number(term), leader: leader === undefined ? undefined : Number(leader) };
     const [, role] = /^ok (leader|candidate|follower) applied /.exec(line) ?? [];
     const [, reason] = /^ok (waiting for its cluster.*|opening its store|stopped|removed)$/.exec(line) ?? [];
     const event = { at, node, to: undefined, now: undefined };
     if (role === undefined && reason === undefined) return [];
     this.lacksTerm = role !== undefined && this.#service === undefined;
-    const isNew = !this.#isUp;
-    const shown = `${role ?? reason} ${JSON.stringify(this.#service)}`;
-    const isChanged = isNew || shown !== this.#shown;
+    const shown = reason ?? "running";
+    const wasRunning = this.#isUp && this.#shown === "running";
+    const isChanged = !this.#isUp || shown !== this.#shown;
     [this.#isUp, this.#shown] = [true, shown];
-    if (!isChanged) return [{ ...event, did: "note", text: "" }];
     if (role !== undefined && this.#service !== undefined) {
       const status = { ...this.#service, role: role as NodeText["role"] };
-      return [{ ...event, did: isNew ? "start" : "note", text: "", status }];
+      return [{ ...event, did: wasRunning ? "note" : "start", text: "", status }];
     }
+    if (!isChanged) return [{ ...event, did: "note", text: "" }];
     // A start makes the earlier role unknown.
     const isDown = reason === "stopped" || reason === "removed";
     return [
       { ...event, did: isDown ? "crash" : "start", text: "" },
-      { ...event, did: "note", text: reason ?? `is ${role}` },
+      { ...event, did: "note", text: reason ?? "runs" },
     ];
   }
 

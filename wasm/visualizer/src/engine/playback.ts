@@ -23,6 +23,9 @@ import { END } from "./witness.js";
 /** How many rows are searched backwards for votes and replies. This bounds the work for each frame. */
 const MAX_ROWS = 5_000;
 
+/** A working node sends messages, or answers `status`, more often than this. An older role may be that of a stopped node. */
+const MAX_INFERRED_AGE_US = 2_000_000;
+
 /** Properties of a node that recordings do not contain. */
 const UNKNOWN = { next: undefined, isAsynchronous: false, waitingWrites: 0, applied: 0n } as const;
 
@@ -197,6 +200,8 @@ export class Playback implements Timeline {
     const isSilent = this.silences.some(({ node, from, until }) => node === id && from <= at && at < until);
     if (isSilent && this.#isUp(id)) return undefined;
     const row = this.trace.stateBefore(id, rows);
+    const isInferred = row !== undefined && !this.#nodesWithState.has(id);
+    if (isInferred && at - this.trace.at(row) > MAX_INFERRED_AGE_US && this.#isUp(id)) return undefined;
     const start = this.#powerChanges.get(id)?.findLast(({ line, isUp }) => isUp && line < this.#lines);
     return row !== undefined && this.trace.line(row) >= (start?.line ?? 0) ? row : undefined;
   }

@@ -25,7 +25,7 @@ export async function openFiles(files: readonly File[]): Promise<void> {
     name = files.map((file) => file.name).join(", ");
     const playback = new Playback(parseRecording(texts.join("\n")), notesBefore);
     undoably(() => watchRecording({ name, playback }));
-    message.value = "This is the end of the recording; go back in time to see what led to it.";
+    message.value = "The recording has opened at its end. Go back in time to see what led there.";
   } catch (error) {
     message.value = `${name} cannot be shown: ${error instanceof Error ? error.message : error}`;
   }

@@ -11,7 +11,7 @@ export async function openScenario(text: string): Promise<void> {
     isPlaying.value = false;
     await announce(text);
     undoably(() => startScenario(text));
-    message.value = "This is the end of the scenario; go back in time to see what led to it.";
+    message.value = "The scenario has opened at its end. Go back in time to see what led there.";
   } catch (error) {
     message.value = `The scenario cannot be played: ${error instanceof Error ? error.message : error}`;
   }
