@@ -12,6 +12,7 @@ pub(crate) mod fuzz;
 pub(crate) mod host;
 pub(crate) mod jobs;
 pub(crate) mod lint;
+pub(crate) mod macos;
 pub(crate) mod paper;
 pub(crate) mod proof;
 pub(crate) mod search;

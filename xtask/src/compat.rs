@@ -4,7 +4,6 @@
 //! May import `checks`, `firmware`, `measure`, `npm`, `setup` and `util`.
 
 pub(crate) mod code_size;
-pub(crate) mod compilers;
 pub(crate) mod released;
 pub(crate) mod rusqlite;
 pub(crate) mod upstream;

@@ -1,4 +1,4 @@
-//! What the tasks do without Node.js, and with versions that Vite does not support.
+//! What the tasks do without Node.js, and with a version that is too old.
 //!
 //! Each case runs in a child process whose `PATH` has only mocks. The mock of cargo fails, so nothing is built.
 
@@ -10,8 +10,8 @@ use tempfile::TempDir;
 /// Makes a test the child process, and has its input.
 const INPUT: &str = "RAFTBARE_CHILD_INPUT";
 
-/// The commands that run Vite.
-const WITH_VITE: [&str; 9] = [
+/// The commands that run Node.js, most of them after a build.
+const WITH_NODE: [&str; 16] = [
     "visualizer",
     "site",
     "npm",
@@ -21,16 +21,13 @@ const WITH_VITE: [&str; 9] = [
     "released-npm",
     "firefox-npm",
     "test --only page",
-];
-
-/// Other commands that run Node.js after a build.
-const WITHOUT_VITE: [&str; 6] = [
     "npm --pack",
     "release",
     "firmware emulate pico-lights",
     "pico",
     "package",
     "released-boards",
+    "tutorials",
 ];
 
 /// Runs the current test in a child process with this version of Node.js, and returns its errors and notes.
@@ -78,7 +75,7 @@ fn a_missing_node_is_reported_before_any_build() -> Result<()> {
     if let Some(line) = input_of_child()? {
         return run_line(&line);
     }
-    for line in [&WITH_VITE[..], &WITHOUT_VITE, &["tutorials"]].concat() {
+    for line in WITH_NODE {
         let text = in_child(line, None)?;
         assert!(
             text.contains("from nodejs.org, or with your system's"),
@@ -90,34 +87,23 @@ fn a_missing_node_is_reported_before_any_build() -> Result<()> {
 }
 
 #[test]
-fn only_commands_that_run_vite_refuse_versions_that_it_does_not_support() -> Result<()> {
+fn an_old_node_is_refused() -> Result<()> {
     if let Some(line) = input_of_child()? {
         return run_line(&line);
     }
-    let working = "needs Node.js 22.12 or newer, or 20.x from 20.19 on";
-    for line in WITH_VITE {
-        let text = in_child(line, Some("v22.11.0"))?;
-        assert!(
-            text.contains(working) && !text.contains("$ "),
-            "{line}: {text}"
-        );
-    }
-    for line in WITHOUT_VITE {
-        let text = in_child(line, Some("v22.11.0"))?;
-        assert!(
-            text.contains("Error: ") && !text.contains("nodejs.org"),
-            "{line}: {text}"
-        );
-    }
     for (node, works) in [
-        ("v20.18.3", false),
-        ("v20.19.0", true),
-        ("v21.0.0", false),
-        ("v22.12.0", true),
-        ("v23.0.0", true),
+        ("v9.11.2", false),
+        ("v25.9.0", false),
+        ("v26.0.0", true),
+        ("v100.0.0", true),
     ] {
         let text = in_child("visualizer", Some(node))?;
         assert_eq!(text.contains("ran cargo"), works, "{node}: {text}");
+        assert_eq!(
+            text.contains("Node.js 26 or newer is needed"),
+            !works,
+            "{node}: {text}"
+        );
     }
     Ok(())
 }
@@ -130,7 +116,7 @@ fn packages_are_installed_again_by_another_version_of_node() -> Result<()> {
     let package = TempDir::new()?;
     fs::write(package.path().join("package-lock.json"), "{}")?;
     fs::create_dir(package.path().join("node_modules"))?;
-    for (node, installs) in [("v22.11.0", true), ("v22.11.0", false), ("v22.12.0", true)] {
+    for (node, installs) in [("v26.0.0", true), ("v26.0.0", false), ("v26.1.0", true)] {
         let text = in_child(package.path().to_str().unwrap(), Some(node))?;
         assert_eq!(text.contains("ran npm ci"), installs, "{node}: {text}");
     }

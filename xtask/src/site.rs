@@ -11,7 +11,7 @@ mod sources;
 use crate::{
     npm, release,
     setup::{
-        javascript::{browser, require_node_for_vite},
+        javascript::{browser, require_node},
         rust_tools::{LYCHEE, MDBOOK},
     },
     util::{
@@ -55,7 +55,7 @@ const LIBRARIES: [Library; 6] = [
 const BOARDS: [&str; 3] = ["pico", "pico-lights", "pico-w"];
 
 pub(crate) fn run(options: &Options) -> Result<()> {
-    require_node_for_vite()?;
+    require_node()?;
     let site = target_dir().join("site");
     let build = target_dir().join("site-build");
     // mdBook empties its destination, so it comes first.

@@ -6,7 +6,7 @@
 
 use crate::{
     firmware, npm,
-    setup::javascript::require_node_for_vite,
+    setup::javascript::require_node,
     util::{
         built_page, console,
         process::{program, root, run as run_command, target_dir},
@@ -172,7 +172,7 @@ pub(crate) fn in_browser(build: &Path, page: &Path) -> Result<Command> {
 
 /// Builds the page. Returns the directory with its sources and tools, and its file.
 pub(crate) fn built() -> Result<(PathBuf, PathBuf)> {
-    require_node_for_vite()?;
+    require_node()?;
     let (build, page) = (directory().join("build"), directory().join("raft.html"));
     if !built_page::exists() {
         prepare(&build, &npm::pack_all()?)?;

@@ -111,8 +111,8 @@ mod tests {
     #[test]
     fn steps_without_a_tool_are_named() {
         let steps = ["page", "docs"].map(|name| crate::ci::called(name).next().unwrap());
-        assert!(without(&steps, &[Tool::Vite]).ends_with(" --skip page"));
-        assert_eq!(without(&steps[..1], &[Tool::Vite]), "");
+        assert!(without(&steps, &[Tool::Node]).ends_with(" --skip page"));
+        assert_eq!(without(&steps[..1], &[Tool::Node]), "");
     }
 
     #[test]

@@ -36,7 +36,7 @@ pub(crate) fn segments(elf: &[u8]) -> Option<Vec<Segment<'_>>> {
             address: header.p_paddr(LittleEndian),
             bytes: header.data(LittleEndian, elf).ok()?,
             memory: len.min(before_stack.unwrap_or(len)),
-            is_writable: header.p_flags(LittleEndian) & PF_W != 0,
+            is_writable: header.p_flags(LittleEndian).contains(PF_W),
         })
     };
     let headers = file.program_headers(file.endian().ok()?, elf).ok()?.iter();

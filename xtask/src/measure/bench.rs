@@ -22,7 +22,7 @@ pub(crate) struct Options {
     /// Compare the key-value server with etcd, which must be installed. It takes about 10 minutes
     #[arg(long, group = "nodes")]
     servers: bool,
-    /// Compare replicated SQLite with hiqlite, on Linux. It takes about 5 minutes, after a long build with Rust 1.95
+    /// Compare replicated SQLite with hiqlite, on Linux. It takes about 5 minutes, after a long build
     #[arg(long, group = "nodes")]
     sqlite: bool,
     /// Run the job queue on SQLite with 2 million jobs, on Linux. It takes about 4 minutes, and 5 GB of disk

@@ -16,7 +16,7 @@ use std::fs;
 const SHARED: [&str; 2] = ["browser.mjs", "tools.mjs"];
 
 pub(crate) fn run() -> Result<()> {
-    javascript::require_node_for_vite()?;
+    javascript::require_node()?;
     let browser = npm::find_browser()?;
     let packed = npm::pack_all()?;
     let directory = target_dir().join("bundlers");

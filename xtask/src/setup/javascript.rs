@@ -4,21 +4,14 @@ use crate::util::process::{ask, npm, program};
 use anyhow::{Result, bail, ensure};
 use std::{
     env::{self, consts::EXE_SUFFIX},
-    ops::Range,
     path::{Path, PathBuf},
 };
 
-/// The oldest Node.js version that the package's tools support.
-const NODE: Version = (20, 19);
-
-/// The newer versions that Vite does not support. npm installs no binary of its bundler for them.
-const WITHOUT_VITE: Range<Version> = (21, 0)..(22, 12);
+/// The oldest major version of Node.js that the package and its tools support.
+const NODE: u32 = 26;
 
 const HOW_TO_INSTALL: &str =
     "install a current version from nodejs.org, or with your system's package manager";
-
-/// A major and a minor version.
-type Version = (u32, u32);
 
 /// The executable and the Debian package of a Chromium in which the tests take a third less time.
 pub(super) const HEADLESS_SHELL: &str = "chromium-headless-shell";
@@ -40,15 +33,14 @@ const APPLICATIONS: [&str; 4] = [
     r"Chromium\Application\chrome.exe",
 ];
 
-/// Returns the version of Node.js, such as `v20.19.4`. Fails with what to install if Node.js is missing or too old.
+/// Returns the version of Node.js, such as `v26.15.1`. Fails with what to install if Node.js is missing or too old.
 pub(crate) fn require_node() -> Result<String> {
-    let (major, minor) = NODE;
-    let needed = format!("Node.js {major}.{minor} or newer is needed");
+    let needed = format!("Node.js {NODE} or newer is needed");
     let Some(found) = ask(program("node").arg("--version")) else {
         bail!("{needed}, and `node` is not in PATH: {HOW_TO_INSTALL}");
     };
     ensure!(
-        version(&found) >= Some(NODE),
+        major_version(&found) >= Some(NODE),
         "{needed}, and {found} was found: {HOW_TO_INSTALL}"
     );
     ensure!(
@@ -58,30 +50,9 @@ pub(crate) fn require_node() -> Result<String> {
     Ok(found)
 }
 
-/// Fails with what to install unless Node.js can run Vite.
-pub(crate) fn require_node_for_vite() -> Result<()> {
-    let found = ask(program("node").arg("--version"));
-    if !found.as_deref().and_then(version).is_some_and(runs_vite) {
-        let (major, minor) = NODE;
-        let (next_major, next_minor) = WITHOUT_VITE.end;
-        let found = found.as_deref().unwrap_or("none");
-        bail!(
-            "this command runs Vite, which needs Node.js {next_major}.{next_minor} or newer, or {major}.x from \
-             {major}.{minor} on, and {found} was found: {HOW_TO_INSTALL}"
-        );
-    }
-    require_node().map(drop)
-}
-
-fn runs_vite(node: Version) -> bool {
-    node >= NODE && !WITHOUT_VITE.contains(&node)
-}
-
-/// Parses the major and minor version from a text such as `v20.19.4`.
-fn version(text: &str) -> Option<Version> {
-    let mut numbers = text.strip_prefix('v')?.split('.');
-    let mut next = || numbers.next()?.parse().ok();
-    Some((next()?, next()?))
+/// Parses the major version from a text such as `v26.15.1`.
+fn major_version(text: &str) -> Option<u32> {
+    text.strip_prefix('v')?.split('.').next()?.parse().ok()
 }
 
 /// The browser that the user has named, or one that is installed.
@@ -140,14 +111,6 @@ pub(crate) fn has_network_namespaces() -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn versions_of_node_are_compared_as_numbers() {
-        assert_eq!(version("v20.19.4"), Some((20, 19)));
-        assert!(version("v20.9.0") < Some(NODE));
-        assert!(version("v22.0.0") >= Some(NODE));
-        assert_eq!(version("20"), None);
-    }
 
     #[test]
     fn an_installed_application_is_found() -> Result<()> {

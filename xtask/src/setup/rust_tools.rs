@@ -32,7 +32,7 @@ pub(crate) const LYCHEE: RustTool = RustTool {
 /// It reads rustdoc's unstable JSON, so a newer compiler can need a newer version.
 pub(crate) const SEMVER_CHECKS: RustTool = RustTool {
     name: "cargo-semver-checks",
-    version: "0.51.0",
+    version: "0.52.0",
     is_optimized: false,
 };
 

@@ -16,8 +16,6 @@ pub(crate) enum Tool {
     /// A browser for the pages.
     Browser,
     Clippy,
-    /// `micromamba`, which installs other versions of Rust and Node.js from conda-forge.
-    Conda,
     /// The standard library for microcontrollers and WebAssembly.
     Cross,
     Curl,
@@ -48,8 +46,6 @@ pub(crate) enum Tool {
     /// A shell, signals, Unix sockets and pseudo-terminals.
     Unix,
     Valgrind,
-    /// A version of Node.js that Vite supports.
-    Vite,
     Wine,
 }
 
@@ -85,8 +81,6 @@ impl Tool {
                 javascript::HEADLESS_SHELL,
                 "Chromium is missing: install it, or say where it is with the environment variable CHROMIUM",
             ),
-            Self::Conda if is_installed("micromamba") => Found::Ready,
-            Self::Conda => Found::Missing("micromamba is missing: install it".to_owned()),
             Self::Cross => std_library::find(),
             Self::Curl => by_package(is_installed("curl"), "curl", "curl is missing: install it"),
             Self::HaProxy => by_package(
@@ -124,7 +118,6 @@ impl Tool {
                 "wine is missing: install Wine",
             ),
             Self::Node => by_check(javascript::require_node().map(drop)),
-            Self::Vite => by_check(javascript::require_node_for_vite()),
             Self::Python => python::find(),
             Self::Qemu => by_package(
                 is_installed("qemu-system-arm"),

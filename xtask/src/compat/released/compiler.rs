@@ -4,8 +4,14 @@
 
 use super::{libraries::Libraries, sources::code, versions::NEWEST};
 use crate::{
-    setup::rustc::{self, linker},
-    util::{checksums::sha256, process::run},
+    setup::{
+        rustc::{self, linker},
+        toolchain::Toolchain,
+    },
+    util::{
+        checksums::sha256,
+        process::{program, run},
+    },
 };
 use anyhow::{Context, Result};
 use std::{
@@ -33,6 +39,7 @@ pub(super) enum Output {
 
 #[derive(Debug, Clone)]
 pub(super) struct Compiler {
+    rustc: PathBuf,
     pub(super) libraries: Libraries,
     pub(super) flags: Vec<String>,
     /// The name of the directory for the results, inside that of the release.
@@ -42,23 +49,29 @@ pub(super) struct Compiler {
 impl Compiler {
     pub(super) fn for_host(libraries: Libraries) -> Self {
         Self {
+            rustc: rustc::path(),
             libraries,
             flags: vec!["-Cstrip=debuginfo".into()],
             variant: "host",
         }
     }
 
-    pub(super) fn for_board(name: &'static str, target: &str, libraries: Libraries) -> Self {
+    pub(super) fn for_board(
+        name: &'static str,
+        target: &str,
+        libraries: Libraries,
+    ) -> Result<Self> {
         let mut flags = vec![format!("--target={target}"), "-Cpanic=abort".into()];
         if libraries.files.contains_key("core") {
             flags.push("-Zunstable-options".into());
             flags.push(format!("-Clinker={}", linker().display()));
         }
-        Self {
+        Ok(Self {
+            rustc: Toolchain::for_target(target)?.rustc(),
             libraries,
             flags,
             variant: name,
-        }
+        })
     }
 
     /// Enables these cargo features in all sources.
@@ -119,7 +132,7 @@ impl Compiler {
 
     /// The compiler with its flags, and the libraries that some code uses.
     fn command(&self, code: &str) -> Command {
-        let mut rustc = rustc::command();
+        let mut rustc = program(&self.rustc);
         rustc
             .arg("--edition=2024")
             .args(&self.flags)

@@ -110,7 +110,7 @@ fn build_changed(
         return Ok(Vec::new());
     }
     let (mut build, target) = board_build(board)?;
-    let mut today = Compiler::for_board(board, target, Libraries::of(&mut build, Some(target))?);
+    let mut today = Compiler::for_board(board, target, Libraries::of(&mut build, Some(target))?)?;
     let flags = LINK.iter().chain(flags);
     today.flags.extend(flags.map(ToString::to_string));
     let tree = NEWEST.sources()?;

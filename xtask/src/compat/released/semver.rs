@@ -104,7 +104,7 @@ fn comparison(manifest: &str, packages: &[&str], features: &str, target: &str) -
         .args(["--baseline-rev", NEWEST.commit])
         // No version number may allow a break. Only the changelog does.
         .args(["--release-type", "minor"]);
-    Toolchain::for_target(target)?.configure(&mut command);
+    Toolchain::for_target(target)?.configure(&mut command)?;
     // The tool makes a workspace for each version of each package. They share their dependencies here. In a shared
     // target directory, the two versions would overwrite each other's rustdoc.
     command.env(

@@ -120,7 +120,7 @@ impl<'a> Program<'a> {
     }
 }
 
-fn is_call(r_type: u32) -> bool {
+fn is_call(r_type: elf::RelocationType) -> bool {
     matches!(
         r_type,
         elf::R_ARM_THM_PC22 | elf::R_ARM_THM_JUMP24 | elf::R_ARM_THM_JUMP19
