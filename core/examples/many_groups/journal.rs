@@ -1,7 +1,7 @@
 //! The logs and snapshots of all groups of a host, in one redb database.
 
 use raftbare::replica::{Batch, Change, Stored};
-use redb::{Database, ReadableDatabase, TableDefinition};
+use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition};
 
 use crate::simulation::Result;
 

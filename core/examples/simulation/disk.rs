@@ -4,7 +4,7 @@ use std::io;
 use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use redb::{Database, StorageBackend};
+use redb::{BackendError, Database, StorageBackend};
 
 use super::Result;
 use super::work::{self, DISK_BYTE_NS, SYNC_NS};
@@ -66,21 +66,21 @@ pub(crate) fn ignore_power_failure(result: Result<()>) -> Result<()> {
 }
 
 impl StorageBackend for Disk {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.content().written.len() as u64)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         work::charge(DISK_BYTE_NS.get() * out.len() as u64);
         let content = self.content();
         let bytes = content
             .written
             .get(offset as usize..offset as usize + out.len());
-        out.copy_from_slice(bytes.ok_or(io::ErrorKind::UnexpectedEof)?);
+        out.copy_from_slice(bytes.ok_or(io::Error::from(io::ErrorKind::UnexpectedEof))?);
         Ok(())
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         let mut content = self.content();
         let added = content.written.len()..len as usize;
         content.written.resize(len as usize, 0);
@@ -88,7 +88,7 @@ impl StorageBackend for Disk {
         Ok(())
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         let mut content = self.content();
         let range = offset as usize..offset as usize + data.len();
         content.written[range.clone()].copy_from_slice(data);
@@ -97,10 +97,10 @@ impl StorageBackend for Disk {
         Ok(())
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         let content = &mut *self.content();
         if content.fails_to_sync {
-            return Err(io::Error::other(POWER_FAILURE));
+            return Err(io::Error::other(POWER_FAILURE).into());
         }
         let len = content.written.len();
         content.synced.resize(len, 0);

@@ -1,8 +1,6 @@
 //! Deletes a large range of a table in steps.
 
-use std::ops::RangeBounds;
-
-use redb::{Key, ReadableTable, Table};
+use redb::{Key, KeyRange, ReadableTable, Table};
 
 use crate::simulation::Result;
 
@@ -12,7 +10,7 @@ pub(super) const ROW_COST: usize = 256;
 /// Deletes about so many bytes at the start of the range. Returns whether the range had any rows.
 pub(super) fn delete_some<K>(
     table: &mut Table<K, &[u8]>,
-    keys: impl RangeBounds<K>,
+    keys: impl KeyRange<K>,
     bytes: usize,
 ) -> Result<bool>
 where

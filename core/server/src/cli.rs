@@ -73,7 +73,6 @@ enum Command {
 /// flag, such as [`Builder::queries`].
 ///
 /// Call this from a plain `fn main`, without `#[tokio::main]`, and return its result.
-#[must_use]
 pub fn main<M: StateMachine + Send>(configure: impl FnOnce(Builder<M>) -> Builder<M>) -> ExitCode {
     let cli = Cli::parse();
     match cli.command {

@@ -65,7 +65,6 @@ struct Options {
 }
 
 /// Runs the emulator. Exit codes: 0 success, 1 a script or the cluster failed, 2 wrong usage.
-#[must_use]
 pub fn main() -> ExitCode {
     match run(&Options::parse()) {
         Ok(()) => ExitCode::SUCCESS,

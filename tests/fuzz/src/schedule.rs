@@ -57,11 +57,12 @@ fn play_all<S: Integration<Packet = Box<Payload>>>(
     bytes: &[u8],
     tell: Tell<'_>,
 ) {
-    let mut events = bytes.chunks_exact(3);
+    let (events, _) = bytes.as_chunks();
     let verdict = events
-        .try_for_each(|event| {
-            play(&mut world, event[0] % 32, event[1], event[2])?;
-            world.let_disks_work(event[2])
+        .iter()
+        .try_for_each(|&[kind, first, second]| {
+            play(&mut world, kind % 32, first, second)?;
+            world.let_disks_work(second)
         })
         .and_then(|()| world.heal());
     if let Err(violation) = verdict {

@@ -21,7 +21,7 @@ test("the examples of the crate's documentation have these bytes", () => {
 
 /** Deterministic numbers of all sizes. */
 function* numbers(seed) {
-  for (let state = BigInt(seed) + 1n; ; ) {
+  for (let state = BigInt(seed) + 1n; ;) {
     state = BigInt.asUintN(64, state * 6364136223846793005n + 1442695040888963407n);
     yield BigInt.asUintN(Number(state % 65n), state >> 7n);
   }

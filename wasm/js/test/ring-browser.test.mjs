@@ -68,7 +68,7 @@ function controlFrames() {
   performance.now = () => now;
   globalThis.requestAnimationFrame = (callback) => callbacks.push(callback);
   globalThis.playFor = async (ms) => {
-    for (const end = now + ms; now < end; ) {
+    for (const end = now + ms; now < end;) {
       now += 20;
       for (const callback of callbacks.splice(0)) callback(now);
       await new Promise((resolve) => setTimeout(resolve));

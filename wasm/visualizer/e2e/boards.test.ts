@@ -88,7 +88,7 @@ async function connectConsoles(page: Page, cluster: Cluster): Promise<() => Prom
   let isStopped = false;
   const run = async (): Promise<void> => {
     const startedAt = performance.now();
-    for (let emulated = 0; !isStopped; ) {
+    for (let emulated = 0; !isStopped;) {
       const elapsed = performance.now() - startedAt;
       cluster.run(Math.min(50, elapsed - emulated));
       emulated = Math.max(elapsed - 1_000, Math.min(elapsed, emulated + 50));

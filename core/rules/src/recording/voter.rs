@@ -125,7 +125,7 @@ impl<'a, 'l> Voter<'a, 'l> {
         let (term, voter) = (message.term(), step.node);
         if candidacy(message).is_some() {
             // A slow link can show the call for one node after the entries for another one.
-            self.campaign = Some(term).filter(|_| !self.heard.contains(&(term, voter)));
+            self.campaign = (!self.heard.contains(&(term, voter))).then_some(term);
             cast(votes, (term, voter), voter, step, findings);
         } else if is_vote(message) {
             if !self.follows(term, to) {

@@ -85,7 +85,7 @@ pub(crate) async fn watch_own(
 /// Logs the problems of the files, for a process that has no status whose problems are logged.
 pub(crate) async fn log_own(tls: Option<Tls>, address: String) -> Infallible {
     let Some(tls) = tls else {
-        return std::future::pending().await;
+        match std::future::pending::<Infallible>().await {}
     };
     let mut logged = Vec::new();
     let log = |files: OwnFiles| {

@@ -177,9 +177,7 @@ impl Printer<'_> {
             .is_some_and(|it| it.address == address);
         let reachable = match action {
             Action::Recover | Action::Restore => None,
-            _ => self
-                .target
-                .arguments(Some(address).filter(|_| !is_connected)),
+            _ => self.target.arguments((!is_connected).then_some(address)),
         };
         let machine = reachable.is_none().then_some(address);
         let mut words = program("doctor");

@@ -179,7 +179,7 @@ fn arguments(
 ) -> Result<Vec<Value>> {
     let (mut times, mut last) = (Vec::new(), None);
     if call.len() <= position {
-        last = Some(now("")?).filter(|_| call.len() == position);
+        last = (call.len() == position).then_some(now("")?);
     }
     for at in position..call.len() {
         let (ValueRef::Text(word) | ValueRef::Blob(word)) = call.get_raw(at) else {

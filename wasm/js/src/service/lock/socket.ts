@@ -12,7 +12,7 @@ import { connect, createServer } from "node:net";
 import { basename, dirname, join } from "node:path";
 import { type Unlock, Unsupported, hasCode } from "./kernel.js";
 
-/** The most bytes in the address of a socket, on any Unix. Node.js 20 silently truncates longer ones. */
+/** The most bytes in the address of a socket, on any Unix. */
 const MAX_ADDRESS_BYTES = 103;
 
 /** The errors of `listen` on a file system without sockets, or in a sandbox that forbids them. */

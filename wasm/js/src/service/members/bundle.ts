@@ -30,7 +30,7 @@ export function bundle(packets: readonly Uint8Array[]): Uint8Array[] {
 /** Yields the packets of a bundle, except for a truncated last packet. */
 export function* unbundle(bytes: Uint8Array): Generator<Uint8Array> {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  for (let at = 0; at + PREFIX_BYTES <= bytes.length; ) {
+  for (let at = 0; at + PREFIX_BYTES <= bytes.length;) {
     const start = at + PREFIX_BYTES;
     at = start + view.getUint32(at, true);
     if (at <= bytes.length) yield bytes.subarray(start, at);

@@ -8,9 +8,9 @@ import { warnOfUnknown } from "../../warn.js";
 
 export interface WebSocketOptions {
   /**
-   * The `WebSocket` class. Default: the global one, which Node.js 20 lacks.
+   * The `WebSocket` class. Default: the global one.
    *
-   * In any Node.js, prefer `import { WebSocket } from "ws"`. The global class cannot abort a connection, so a frozen
+   * In Node.js, prefer `import { WebSocket } from "ws"`. The global class cannot abort a connection, so a frozen
    * relay keeps your process alive after `stop`.
    */
   readonly WebSocket?: new (
