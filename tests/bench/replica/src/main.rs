@@ -14,7 +14,7 @@ mod replica;
 mod workload;
 
 use cluster::Cluster;
-use workload::{REQUESTS, Request, WORKLOADS, Workload};
+use workload::{Request, WORKLOADS, Workload};
 
 /// One way to use a library. If a library has several, its cheapest one counts for each workload.
 struct Contender {
@@ -28,7 +28,7 @@ const CONTENDERS: &[Contender] = &[
     Contender {
         library: "Replica",
         tracks_reads: true,
-        start: |_| replica::start(),
+        start: replica::start,
     },
     Contender {
         library: "Engine",
@@ -59,8 +59,9 @@ fn main() {
     let filter = std::env::args().nth(1).unwrap_or_default();
     for workload in &WORKLOADS {
         for contender in CONTENDERS {
-            let line = format!("{}\t{}\t{REQUESTS}", contender.library, workload.name);
-            let is_supported = contender.tracks_reads || workload.request != Request::TrackedRead;
+            let requests = workload.measured_requests();
+            let line = format!("{}\t{}\t{requests}", contender.library, workload.name);
+            let is_supported = (contender.tracks_reads || workload.request != Request::TrackedRead) && (contender.library == "Replica" || !workload.has_default_options);
             if is_supported && line.contains(&filter) {
                 println!("{line}");
                 workload.run((contender.start)(workload).as_mut());

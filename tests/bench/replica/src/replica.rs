@@ -6,6 +6,7 @@ use raftbare::replica::{Output, Replica, ReplicaOptions};
 
 use crate::cluster::{Cluster, Commands, Counts, Machine, NODES};
 use crate::io::{IDS, Io, LEADER, Payload, configure};
+use crate::workload::Workload;
 
 struct Replicas {
     nodes: [Replica<Payload>; NODES],
@@ -13,9 +14,11 @@ struct Replicas {
     io: Io,
 }
 
-pub(crate) fn start() -> Box<dyn Cluster> {
+pub(crate) fn start(workload: &Workload) -> Box<dyn Cluster> {
     let mut options = ReplicaOptions::default();
-    configure(&mut options);
+    if !workload.has_default_options {
+        configure(&mut options);
+    }
     let mut cluster = Replicas {
         nodes: IDS.map(|id| Replica::start(id, options.clone())),
         machines: Default::default(),

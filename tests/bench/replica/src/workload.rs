@@ -5,7 +5,12 @@ use std::hint::black_box;
 use crate::cluster::{Cluster, Commands, LOG_LEN, NODES};
 
 /// Number of requests in a pass. So each pass of writes includes one log compaction.
-pub(crate) const REQUESTS: u64 = LOG_LEN;
+const REQUESTS: u64 = LOG_LEN;
+
+/// With default options, these passes include one log compaction.
+const DEFAULT_MEASURED_PASSES: u64 = 10;
+/// With default options, a node keeps 16 MiB of compacted entries. These passes write more than that.
+const DEFAULT_WARM_UP_PASSES: u64 = 160;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Request {
@@ -24,22 +29,46 @@ pub(crate) struct Workload {
     pub(crate) request: Request,
     /// Number of requests that arrive together.
     pub(crate) batch: u64,
+    /// Whether `Replica` runs with its default options, instead of those that equal the work of the other libraries.
+    pub(crate) has_default_options: bool,
+}
+
+const fn workload(name: &'static str, request: Request, batch: u64) -> Workload {
+    Workload { name, request, batch, has_default_options: false }
 }
 
 #[rustfmt::skip]
-pub(crate) const WORKLOADS: [Workload; 8] = [
-    Workload { name: "write 100 B",               request: Request::Write { len: 100 },    batch: 1 },
-    Workload { name: "write 100 B, batch of 64",  request: Request::Write { len: 100 },    batch: 64 },
-    Workload { name: "write 10 KiB",              request: Request::Write { len: 10_240 }, batch: 1 },
-    Workload { name: "write 10 KiB, batch of 64", request: Request::Write { len: 10_240 }, batch: 64 },
-    Workload { name: "read",                      request: Request::Read,                  batch: 1 },
-    Workload { name: "read, batch of 64",         request: Request::Read,                  batch: 64 },
-    Workload { name: "read, 64 with tickets",     request: Request::TrackedRead,           batch: 64 },
-    Workload { name: "round of heartbeats",       request: Request::Heartbeat,             batch: 1 },
+pub(crate) const WORKLOADS: [Workload; 9] = [
+    workload("write 100 B",               Request::Write { len: 100 },    1),
+    workload("write 100 B, batch of 64",  Request::Write { len: 100 },    64),
+    workload("the same, default options", Request::Write { len: 100 },    64).with_default_options(),
+    workload("write 10 KiB",              Request::Write { len: 10_240 }, 1),
+    workload("write 10 KiB, batch of 64", Request::Write { len: 10_240 }, 64),
+    workload("read",                      Request::Read,                  1),
+    workload("read, batch of 64",         Request::Read,                  64),
+    workload("read, 64 with tickets",     Request::TrackedRead,           64),
+    workload("round of heartbeats",       Request::Heartbeat,             1),
 ];
 
 impl Workload {
-    /// Warms up with two passes, and measures a third. Panics if the cluster has left out any work.
+    const fn with_default_options(self) -> Self {
+        Self { has_default_options: true, ..self }
+    }
+
+    /// The passes of the warm-up, and those that are measured.
+    fn passes(&self) -> (u64, u64) {
+        match self.has_default_options {
+            true => (DEFAULT_WARM_UP_PASSES, DEFAULT_MEASURED_PASSES),
+            false => (2, 1),
+        }
+    }
+
+    pub(crate) fn measured_requests(&self) -> u64 {
+        let (_, measured) = self.passes();
+        measured * REQUESTS
+    }
+
+    /// Warms up, and measures. Panics if the cluster has left out any work.
     pub(crate) fn run(&self, cluster: &mut dyn Cluster) {
         let mut commands = Commands::new(match self.request {
             Request::Write { len } => len,
@@ -50,7 +79,9 @@ impl Workload {
         for node in 0..NODES {
             cluster.machine(node).skips_pattern.set(true);
         }
-        measured(&mut || self.pass(cluster, &mut commands));
+        let (warm_up, counted) = self.passes();
+        (2..warm_up).for_each(|_| self.pass(cluster, &mut commands));
+        measured(&mut || (0..counted).for_each(|_| self.pass(cluster, &mut commands)));
         // Raft's followers learn the commit index from the next message.
         cluster.heartbeat();
         for node in 0..NODES {
