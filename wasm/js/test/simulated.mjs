@@ -17,6 +17,11 @@ export function sleep(waitMs) {
   sleptMs += waitMs;
 }
 
+/** Lets time pass in which no timer can fire, as slow code does. */
+export function work(spentMs) {
+  nowMs += spentMs;
+}
+
 globalThis.setTimeout = (run, waitMs = 0, ...args) => {
   const timer = { atMs: nowMs + Math.max(waitMs, 1), run: () => run(...args) };
   timers.push(timer);
