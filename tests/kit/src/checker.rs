@@ -373,7 +373,7 @@ mod tests {
                     _ => Kind::Read(value),
                 };
                 let is_read = matches!(kind, Kind::Read(_));
-                let end = Some(end).filter(|_| is_read || random(4) > 0);
+                let end = (is_read || random(4) > 0).then_some(end);
                 history.push(Operation { begin, end, kind });
             }
             let expected = is_linearizable_by_definition(&history, &None);

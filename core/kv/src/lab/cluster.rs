@@ -126,7 +126,7 @@ async fn start(options: &Options) -> Result<(Processes, Option<Page>), Failure> 
 /// Generates a light load, so that the table shows progress.
 async fn write_forever(peers: BTreeMap<u64, String>, pause: Duration) {
     let mut client = Client::new(peers, Duration::from_secs(60));
-    for count in 0_u64.. {
+    for count in 0..=u64::MAX {
         let (key, value) = (format!("example-{}", count % 100), count.to_string());
         // Without a quorum, the write fails; keep trying.
         let _ = client.write(Write::Put { key, value }).await;
