@@ -1,4 +1,11 @@
 // A service in the server of a framework. It is not a part of the booking page.
+//
+// - In Next.js, call `getCounter` in a component below a `Suspense`, and `await connection()` first. Otherwise,
+//   `next build` fails or starts the service.
+// - A relative directory can lead into the build's output, as with Next.js's `standalone`, and the next build would
+//   delete the data. Turbopack also fails if it finds the directory's lock in the project.
+// - Each route can have its own copy of the package, so test an error's `code`, not `instanceof`.
+// - Restart the server after you edit the state machine.
 import { isAbsolute } from "node:path";
 import { Service } from "raftbare/service";
 import { folder } from "raftbare/service/node";
