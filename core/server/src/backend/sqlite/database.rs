@@ -118,6 +118,20 @@ pub trait Database: 'static {
     ///
     /// `OR ROLLBACK` and `RAISE(ROLLBACK)` fail the whole command, with code 516 if you ignore their error. They cost more than
     /// `ABORT`, because the node applies the other commands of its transaction again.
+    ///
+    /// # Determinism
+    ///
+    /// Most SQL whose result can differ between nodes is refused, and `sqlite_schema.rootpage` reads as `NULL`. These mistakes are
+    /// not refused:
+    ///
+    /// - A query whose order matters needs `ORDER BY`, because versions of SQLite can choose different plans. Different versions
+    ///   can also turn a `REAL` into different text.
+    /// - The last bit of a computed `REAL` can differ between processors, as in arithmetic on 32-bit x86 or `bm25()` on ARM. A
+    ///   command that stores or returns a computed `REAL` needs the same architecture on all nodes.
+    /// - Do not change the settings or functions of the connection, or call its `total_changes` method. A restart resets all three.
+    /// - Do not read the shadow tables of a full-text index, whose layout can differ between nodes. Do not select the hidden
+    ///   column that has the name of a full-text table: its value counts the queries of one connection.
+    /// - Do not insert the rowid 2^63 − 1. After that rowid, SQLite draws rowids at random.
     fn apply(
         tables: &Connection,
         command: Self::Command,
