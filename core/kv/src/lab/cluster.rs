@@ -41,6 +41,12 @@ pub(crate) struct Options {
 /// How long a killed node stays down, so that you can see the others continue.
 const RESTART_DELAY: Duration = Duration::from_secs(2);
 
+const HOW_TO_KILL: &str = if cfg!(windows) {
+    "End one of the processes with PowerShell's `Stop-Process -Id PID`: it is started again."
+} else {
+    "`kill -9` one of the processes: it is started again. Or pause the leader with `kill -STOP`, and `kill -CONT` it."
+};
+
 pub(crate) async fn run(options: Options) -> Result<(), Failure> {
     let mut signals = StopSignals::new()?;
     let (processes, page) = start(&options).await?;
@@ -58,10 +64,9 @@ pub(crate) async fn run(options: Options) -> Result<(), Failure> {
             "This directory is in memory (tmpfs): a restart of the machine empties it. Name one on a disk with --dir.",
         )?;
     }
-    print_line(
-        "`kill -9` one of the processes: it is started again. Or pause the leader with `kill -STOP`, and `kill -CONT` it.\n\
-         Ctrl-C stops all. In another terminal:",
-    )?;
+    print_line(format_args!(
+        "{HOW_TO_KILL}\nCtrl-C stops all. In another terminal:"
+    ))?;
     print_line(format_args!(
         "  cargo run -p raftbare-kv -- put color red --peers {}",
         processes.peers_argument()
@@ -176,8 +181,6 @@ struct Supervisor {
     started: Instant,
     /// The number of `kill_every` intervals that had elapsed at the last kill.
     kills: u64,
-    /// The nodes that this process has killed, until they are started again.
-    killed: BTreeSet<u64>,
     /// When to restart each node that is down. `None` waits for the start button in the browser.
     down: BTreeMap<u64, Option<Instant>>,
     /// The latest event, shown in the table's header.
@@ -196,7 +199,6 @@ impl Supervisor {
             kill_every,
             started: Instant::now(),
             kills: 0,
-            killed: BTreeSet::new(),
             down: BTreeMap::new(),
             news: String::new(),
             printed: BTreeSet::new(),
@@ -243,7 +245,7 @@ impl Supervisor {
     /// Restarts killed nodes after [`RESTART_DELAY`]. Fails if a node has exited with an error of its own.
     fn restart_killed(&mut self) -> Result<(), Failure> {
         for (id, status) in self.processes.ended() {
-            if has_failed(status.code(), self.killed.contains(&id)) {
+            if self.processes.has_failed(id, status.code()) {
                 let reason = self.processes.last_words(id);
                 return Err(Failure::failed(format!("node {id} has ended: {reason}")));
             }
@@ -253,7 +255,6 @@ impl Supervisor {
             });
             if until.is_some_and(|until| Instant::now() >= until) {
                 self.down.remove(&id);
-                self.killed.remove(&id);
                 self.news = format!("node {id} is back");
                 self.processes.start_one(id)?;
             }
@@ -269,7 +270,6 @@ impl Supervisor {
         match act {
             Verb::Kill => {
                 self.down.insert(node, None);
-                self.killed.insert(node);
                 // The node may have exited already.
                 let _ = self.processes.kill(node).await;
                 self.news = format!("node {node} was killed");
@@ -301,53 +301,36 @@ impl Supervisor {
             self.kills = times;
             // The node may have exited since it reported its status.
             let _ = self.processes.kill(leader.id).await;
-            self.killed.insert(leader.id);
         }
     }
-}
-
-/// Returns whether a node exited because of an error. On Windows, a killed process has an exit code too.
-fn has_failed(code: Option<i32>, is_killed: bool) -> bool {
-    !is_killed && code.is_some_and(|code| code != 0)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_killed_node_has_not_failed() {
-        // The exit code of a node that was killed: on Unix, on Windows.
-        for code in [None, Some(1)] {
-            assert!(!has_failed(code, true));
-        }
-        assert!(has_failed(Some(3), false));
-        // The user has killed it.
-        assert!(!has_failed(None, false));
-    }
-
-    /// The node is this test program. It rejects the arguments of a node, and so ends with an exit code, as a killed
-    /// process does on Windows.
+    /// The node is this test program, which rejects the arguments of a node.
     #[tokio::test]
-    async fn a_killed_leader_is_started_again_whatever_its_exit_code_is() {
+    async fn a_node_has_failed_only_if_it_says_so_or_no_kill_gives_its_exit_code() {
         let dir = tempfile::tempdir().unwrap();
+        let log = dir.path().join("node-1.log");
+        let earlier_run = "error: the disk is full\n";
+        std::fs::write(&log, earlier_run).unwrap();
         let processes = Processes::start(dir.path(), 0, 1, vec![]).unwrap();
-        let mut supervisor = Supervisor::new(processes, Some(1), None);
-        let exit_code = raftbare_kit::wait::blocking("the node exits", || {
-            Some(supervisor.processes.ended().pop()?.1.code())
-        });
-        assert!(exit_code.is_some_and(|code| code != 0), "{exit_code:?}");
-        let leader = Status {
-            id: 1,
-            role: "leader".into(),
-            ..Status::default()
+        let mut supervisor = Supervisor::new(processes, None, None);
+        raftbare_kit::wait::blocking("the node exits", || supervisor.processes.ended().pop());
+        assert!(supervisor.restart_killed().is_err());
+
+        let failures_after = |line: &str| {
+            std::fs::write(&log, format!("{earlier_run}{line}\n")).unwrap();
+            // After a signal, `taskkill`, `Stop-Process`, and a panic.
+            [None, Some(1), Some(-1), Some(101)]
+                .map(|code| supervisor.processes.has_failed(1, code))
         };
-        supervisor.started -= Duration::from_secs(1);
-        supervisor.kill_leader(&[(1, Some(leader))].into()).await;
-        supervisor.restart_killed().unwrap();
-        assert_eq!(supervisor.news, "node 1 was killed");
-        supervisor.down.insert(1, Some(Instant::now()));
-        supervisor.restart_killed().unwrap();
-        assert_eq!(supervisor.news, "node 1 is back");
+        assert_eq!(failures_after("INFO elected"), [false, false, false, true]);
+        assert_eq!(
+            failures_after("error: cannot listen\nChoose another port"),
+            [false, true, true, true]
+        );
     }
 }

@@ -22,6 +22,9 @@ use raftbare_server::custom::WATCH_PORT;
 use raftbare_server::internal::data_dir;
 use raftbare_server::internal::disk::SNAPSHOT_LOADED;
 
+/// Begins the message with which a node exits after an error.
+const ERROR: &str = "error: ";
+
 /// A watched node takes a snapshot after this many commands, so that the viewer sees some snapshots.
 const SNAPSHOT_AFTER: &str = "500";
 
@@ -36,6 +39,8 @@ pub(crate) struct Processes {
     /// Extra arguments for `serve`.
     arguments: Vec<String>,
     children: BTreeMap<u64, Child>,
+    /// The length of each node's log file when the node was last started.
+    log_starts: BTreeMap<u64, usize>,
     /// The listen address of the proxy for each source and destination. Empty unless the cluster is watched.
     proxies: BTreeMap<(u64, u64), String>,
     feed: Option<Arc<Feed>>,
@@ -95,6 +100,7 @@ impl Processes {
             dir: dir.to_owned(),
             arguments,
             children: BTreeMap::new(),
+            log_starts: BTreeMap::new(),
             proxies: BTreeMap::new(),
             feed: None,
             witness: None,
@@ -185,8 +191,13 @@ impl Processes {
         let cannot =
             |error: std::io::Error| Failure::failed(format!("cannot start node {id}: {error}"));
         data_dir::create(&self.dir).map_err(cannot)?;
-        let log = self.dir.join(format!("node-{id}.log"));
-        let log = std::fs::File::options().create(true).append(true).open(log);
+        let path = self.log_path(id);
+        let log = std::fs::File::options()
+            .create(true)
+            .append(true)
+            .open(&path);
+        let log_start = std::fs::metadata(path).map_or(0, |file| file.len() as usize);
+        self.log_starts.insert(id, log_start);
         let mut command = Command::new(std::env::current_exe().map_err(cannot)?);
         command.stdout(Stdio::null());
         match &self.witness {
@@ -272,18 +283,41 @@ impl Processes {
         self.children.iter_mut().filter_map(ended).collect()
     }
 
+    fn log_path(&self, id: u64) -> PathBuf {
+        self.dir.join(format!("node-{id}.log"))
+    }
+
+    /// Returns what a node has logged since it was last started.
+    fn recent_log(&self, id: u64) -> String {
+        let log = std::fs::read(self.log_path(id)).unwrap_or_default();
+        let start = self.log_starts.get(&id).copied().unwrap_or(0);
+        String::from_utf8_lossy(log.get(start..).unwrap_or(&log)).into_owned()
+    }
+
+    /// Returns whether a node that has exited with this code has failed by itself, and was neither stopped nor killed.
+    pub(crate) fn has_failed(&self, id: u64, code: Option<i32>) -> bool {
+        match code {
+            None | Some(0) => false,
+            // On Windows, a killed process has an exit code too: 1 after `taskkill`, and -1 after `Stop-Process`.
+            Some(1 | -1) => self
+                .recent_log(id)
+                .lines()
+                .any(|line| line.starts_with(ERROR)),
+            Some(_) => true,
+        }
+    }
+
     /// Returns the last line of a node's log, which says why the node exited.
     pub(crate) fn last_words(&self, id: u64) -> String {
-        let log = std::fs::read_to_string(self.dir.join(format!("node-{id}.log")));
-        let log = log.unwrap_or_default();
+        let log = self.recent_log(id);
         let last = log.lines().last().unwrap_or_default();
-        last.strip_prefix("error: ").unwrap_or(last).to_owned()
+        last.strip_prefix(ERROR).unwrap_or(last).to_owned()
     }
 
     /// Returns how many snapshots the nodes have received from leaders, according to their logs.
     pub(crate) fn loaded_snapshots(&self) -> usize {
         let logs = self.peers.keys().map(|id| {
-            let log = std::fs::read_to_string(self.dir.join(format!("node-{id}.log")));
+            let log = std::fs::read_to_string(self.log_path(*id));
             log.unwrap_or_default()
         });
         logs.map(|log| log.matches(SNAPSHOT_LOADED).count()).sum()

@@ -61,7 +61,8 @@ fn main() {
         for contender in CONTENDERS {
             let requests = workload.measured_requests();
             let line = format!("{}\t{}\t{requests}", contender.library, workload.name);
-            let is_supported = (contender.tracks_reads || workload.request != Request::TrackedRead) && (contender.library == "Replica" || !workload.has_default_options);
+            let is_supported = (contender.tracks_reads || workload.request != Request::TrackedRead)
+                && (contender.library == "Replica" || !workload.has_default_options);
             if is_supported && line.contains(&filter) {
                 println!("{line}");
                 workload.run((contender.start)(workload).as_mut());

@@ -34,7 +34,12 @@ pub(crate) struct Workload {
 }
 
 const fn workload(name: &'static str, request: Request, batch: u64) -> Workload {
-    Workload { name, request, batch, has_default_options: false }
+    Workload {
+        name,
+        request,
+        batch,
+        has_default_options: false,
+    }
 }
 
 #[rustfmt::skip]
@@ -52,7 +57,10 @@ pub(crate) const WORKLOADS: [Workload; 9] = [
 
 impl Workload {
     const fn with_default_options(self) -> Self {
-        Self { has_default_options: true, ..self }
+        Self {
+            has_default_options: true,
+            ..self
+        }
     }
 
     /// The passes of the warm-up, and those that are measured.
