@@ -278,5 +278,7 @@ fn memory(process: u32) -> Option<u64> {
 /// Returns the number of bytes in the files of a directory.
 fn size(dir: &Path) -> u64 {
     let files = std::fs::read_dir(dir).into_iter().flatten().flatten();
-    files.filter_map(|it| Some(it.metadata().ok()?.len())).sum()
+    // On Windows, a directory entry has a stale length while its file is open.
+    let files = files.flat_map(|entry| std::fs::metadata(entry.path()));
+    files.map(|file| file.len()).sum()
 }

@@ -47,8 +47,10 @@ pub(crate) fn replace_with(
     data_dir::sync(parent)
 }
 
-/// Renames a file. Windows can refuse to replace a file that another process has open, so this retries for two seconds.
-fn rename(from: &Path, to: &Path) -> io::Result<()> {
+/// Renames a file or a directory. Windows refuses that while another process, such as a virus scanner, has the file or one
+/// in the directory open. So this retries for two seconds.
+pub(crate) fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
+    let (from, to) = (from.as_ref(), to.as_ref());
     for _ in 0..200 {
         match fs::rename(from, to) {
             Err(error) if cfg!(windows) && error.kind() == io::ErrorKind::PermissionDenied => {

@@ -91,7 +91,7 @@ pub(crate) fn discard(data_dir: &Path, id: u64) -> Result<bool, Stop> {
     drop(store);
     // The rename is atomic, and the next creation cleans up what a crash leaves behind.
     let unfinished = LogStore::unfinished(&path);
-    let removed = fs::rename(&path, &unfinished)
+    let removed = atomic_file::rename(&path, &unfinished)
         .and_then(|()| data_dir::sync(data_dir))
         .and_then(|()| fs::remove_dir_all(&unfinished));
     #[cfg(not(windows))]

@@ -174,9 +174,14 @@ async fn nodes_report_that_no_member_has_a_database_that_is_new_enough() {
         assert!(!has_problem(node, "fetching_database"));
     }
 
-    // The file must survive although it comes back too early, under the running node.
-    fs::rename(cluster.path("aside-3"), database(&cluster, 3)).unwrap();
+    // The file must survive although it comes back too early, under the running node. Windows refuses that.
+    let put_back = || fs::rename(cluster.path("aside-3"), database(&cluster, 3));
+    let early = put_back();
     nodes.pop().unwrap().shutdown().await.unwrap();
+    match early {
+        Err(_) if cfg!(windows) => put_back().unwrap(),
+        early => early.unwrap(),
+    }
     nodes.push(start(&cluster, 3).await);
     for node in &nodes {
         assert_eq!(names(node).await, "milk");

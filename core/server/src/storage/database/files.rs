@@ -23,6 +23,7 @@ use rusqlite::{Connection, Error, ErrorCode, OpenFlags};
 
 use super::error::{DatabaseError, Result};
 use crate::StopKind;
+use crate::storage::atomic_file;
 use crate::storage::data_dir;
 
 /// The first bytes of every SQLite file.
@@ -116,7 +117,7 @@ impl Files {
 
     /// Replaces the database, which must be closed, with the staged copy. A crash leaves one of the two intact.
     pub(crate) fn replace(&self) -> io::Result<()> {
-        fs::rename(self.staged(), self.ready())?;
+        atomic_file::rename(self.staged(), self.ready())?;
         self.finish_replacing()
     }
 
@@ -127,7 +128,7 @@ impl Files {
             // The old WAL would damage the new file.
             remove(&self.database())?;
             data_dir::sync(&self.dir)?;
-            fs::rename(self.ready(), self.database())?;
+            atomic_file::rename(self.ready(), self.database())?;
         }
         data_dir::sync(&self.dir)
     }

@@ -11,7 +11,7 @@ use rusqlite::Connection;
 
 use super::error::Result;
 use super::{files, vacuum};
-use crate::storage::atomic_file::temporary;
+use crate::storage::atomic_file::{rename, temporary};
 use crate::util::free_space;
 
 /// The definitions of the masked b-trees. If a version of SQLite copied rows instead of cells, it would lose all columns but the
@@ -57,7 +57,7 @@ pub(crate) fn purge(backup: &Path) -> Result<()> {
         vacuum::write(&files::connect(backup)?, &new)?;
         unmask(&mut files::connect(&new)?, &schema)?;
         vacuum::finish(&new)?;
-        Ok(fs::rename(&new, backup)?)
+        Ok(rename(&new, backup)?)
     };
     let replaced = replace();
     let _ = files::remove(&new);

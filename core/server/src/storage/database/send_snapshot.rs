@@ -24,7 +24,7 @@ use super::receive_snapshot::StagedCopy;
 use super::suspension::Suspension;
 use super::wal::{DATABASE, HEADER, WAL, Wal};
 use crate::StopKind;
-use crate::storage::atomic_file::temporary;
+use crate::storage::atomic_file::{rename, temporary};
 use crate::storage::data_dir;
 use crate::util::lock::lock;
 
@@ -100,7 +100,7 @@ impl SnapshotSender {
                 io::Error::new(kind, other.cause().map_text(failed))
             }
         });
-        if let Err(error) = written.and_then(|()| fs::rename(&new, path)) {
+        if let Err(error) = written.and_then(|()| rename(&new, path)) {
             let _ = files::remove(&new);
             return Err(error);
         }

@@ -6,6 +6,7 @@ use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::{Path, PathBuf};
 
 use super::StoreError;
+use crate::storage::atomic_file;
 use crate::storage::data_dir;
 
 /// A flat directory of files, used by one thread.
@@ -116,7 +117,7 @@ impl Directory for DiskDirectory {
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
-        fs::rename(self.path.join(from), self.path.join(to))
+        atomic_file::rename(self.path.join(from), self.path.join(to))
     }
 
     fn remove(&self, name: &str) -> io::Result<()> {

@@ -60,7 +60,9 @@ impl Node {
 
 fn used(dir: &Path) -> io::Result<u64> {
     let files = fs::read_dir(dir)?.flatten();
-    Ok(files.flat_map(|it| it.metadata()).map(|it| it.len()).sum())
+    // On Windows, a directory entry has a stale length while its file is open.
+    let files = files.flat_map(|entry| fs::metadata(entry.path()));
+    Ok(files.map(|file| file.len()).sum())
 }
 
 /// Simulates a disk of this size, and panics if it is full.
