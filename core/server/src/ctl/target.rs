@@ -176,7 +176,8 @@ fn explain(path: &Path, error: &io::Error) -> Failure {
                 "{shown} belongs to another user: run this command as the user of the node, for example with `sudo -u`"
             )
         }
-        ErrorKind::ConnectionRefused if path.is_file() => {
+        // Linux and macOS have different errors for this.
+        _ if path.is_file() => {
             format!("{shown} is a file: give the data directory of a running node")
         }
         ErrorKind::ConnectionRefused => {

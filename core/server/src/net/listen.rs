@@ -234,6 +234,10 @@ fn cannot_listen(address: &str, error: io::Error, settings: Settings) -> Stop {
     let is_everywhere = address
         .parse::<SocketAddr>()
         .is_ok_and(|at| at.ip().is_unspecified());
+    let port = address
+        .rsplit(':')
+        .next()
+        .and_then(|port| port.parse::<u16>().ok());
     let hint = match error.kind() {
         ErrorKind::AddrInUse if is_everywhere => &format!(
             ": another program uses this port. Stop it, take another port, or choose one address with {}",
@@ -241,7 +245,13 @@ fn cannot_listen(address: &str, error: io::Error, settings: Settings) -> Stop {
         ),
         ErrorKind::AddrInUse => ": another program uses this port; stop it or take another",
         ErrorKind::AddrNotAvailable => ": this machine has no such address",
-        ErrorKind::PermissionDenied => ": ports below 1024 are for the administrator",
+        ErrorKind::PermissionDenied if port.is_some_and(|port| port < 1024) => {
+            ": ports below 1024 are for the administrator"
+        }
+        // On Windows, Hyper-V reserves ranges of ports.
+        ErrorKind::PermissionDenied => {
+            ": the system has reserved or forbidden this port; take another"
+        }
         _ => "",
     };
     let text = format!("cannot listen at {address}{hint} ({error})");

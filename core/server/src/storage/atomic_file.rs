@@ -38,7 +38,7 @@ pub(crate) fn replace_with(
     remove_abandoned(parent);
     let new = temporary(parent);
     let mut file = data_dir::private_file().create_new(true).open(&new)?;
-    let written = write(&mut file).and_then(|()| file.sync_all());
+    let written = write(&mut file).and_then(|()| file.sync_all().map_err(explain_unsupported));
     drop(file);
     if let Err(error) = written.and_then(|()| rename(&new, path)) {
         let _ = fs::remove_file(&new);
@@ -60,6 +60,18 @@ pub(crate) fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result
         }
     }
     fs::rename(from, to)
+}
+
+/// Adds the remedy if the file system cannot sync a file. A network share refuses the `F_FULLFSYNC` of macOS.
+pub(crate) fn explain_unsupported(error: io::Error) -> io::Error {
+    #[cfg(unix)]
+    if rustix::io::Errno::from_io_error(&error) == Some(rustix::io::Errno::NOTSUP) {
+        let text = format!(
+            "this file system cannot make a file durable: write to a local disk, and copy the file afterwards ({error})"
+        );
+        return io::Error::new(io::ErrorKind::Unsupported, text);
+    }
+    error
 }
 
 /// Removes old temporary files. Errors are ignored, because such files only waste space.
@@ -104,6 +116,18 @@ mod tests {
             use std::os::unix::fs::MetadataExt as _;
             assert_eq!(path.metadata().unwrap().mode() & 0o077, 0);
         }
+    }
+
+    #[test]
+    #[cfg(unix)]
+    fn only_an_unsupported_sync_gets_the_advice_to_write_locally() {
+        use rustix::io::Errno;
+        let has_advice = |errno: Errno| {
+            explain_unsupported(errno.into())
+                .to_string()
+                .contains("local disk")
+        };
+        assert_eq!([Errno::NOTSUP, Errno::NOSPC].map(has_advice), [true, false]);
     }
 
     #[test]
