@@ -90,8 +90,10 @@ mod tests {
     fn every_script_can_be_read() {
         let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts");
         let mut seen = 0;
-        for file in fs::read_dir(dir).unwrap() {
-            let path = file.unwrap().path();
+        let paths = fs::read_dir(dir).unwrap().map(|file| file.unwrap().path());
+        for path in
+            paths.filter(|path| path.extension().is_some_and(|extension| extension == "txt"))
+        {
             let script = Script::read(&path).unwrap();
             assert!(!script.steps.is_empty(), "{}", path.display());
             seen += 1;

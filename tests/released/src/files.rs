@@ -107,9 +107,10 @@ fn collect(directory: &Path, prefix: &str, files: &mut Vec<String>) -> Result<()
 
 fn entries(directory: &Path) -> Result<Vec<PathBuf>> {
     let entries = fs::read_dir(directory)?;
-    Ok(entries
-        .map(|entry| Ok(entry?.path()))
-        .collect::<std::io::Result<_>>()?)
+    let paths = entries.map(|entry| Ok(entry?.path()));
+    let mut paths = paths.collect::<std::io::Result<Vec<_>>>()?;
+    paths.retain(|path| !path.ends_with(".DS_Store"));
+    Ok(paths)
 }
 
 fn name(path: &Path) -> String {

@@ -46,7 +46,8 @@ fn the_recordings_are_what_the_nodes_do() {
 #[test]
 fn every_scenario_can_be_recorded() {
     let files = fs::read_dir(directory().join("scenarios")).expect("the directory is there");
-    for path in files.map(|file| file.expect("a readable directory").path()) {
+    let paths = files.map(|file| file.expect("a readable directory").path());
+    for path in paths.filter(|path| path.extension().is_some_and(|extension| extension == "txt")) {
         let recording = record(&read(&path));
         let count = |did: &str| recording.matches(&format!(r#""did":"{did}""#)).count();
         let injected = read(&path)

@@ -7,7 +7,7 @@ import test from "node:test";
 import { documentation, here, snippets } from "./tools.mjs";
 
 const folder = join(process.env.RAFTBARE_JS, "examples");
-const files = readdirSync(folder, { withFileTypes: true }).filter((entry) => entry.isFile());
+const files = readdirSync(folder, { withFileTypes: true }).filter((entry) => entry.isFile() && entry.name[0] !== ".");
 const examples = files.map(({ name }) => ({ name, text: readFileSync(join(folder, name), "utf8") }));
 
 test("every code block of the pages is a file in examples, or a part of one", () => {

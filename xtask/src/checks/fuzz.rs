@@ -99,8 +99,11 @@ mod tests {
         for (name, longest) in TARGETS {
             assert!(manifest.contains(&format!("path = \"fuzz_targets/{name}.rs\"")));
             let inputs = fs::read_dir(directory.join("inputs").join(name)).unwrap();
-            for input in inputs {
-                let len = input.unwrap().metadata().unwrap().len();
+            for input in inputs
+                .flatten()
+                .filter(|input| input.file_name() != ".DS_Store")
+            {
+                let len = input.metadata().unwrap().len();
                 assert!(len <= u64::from(longest), "{name}: {len} bytes");
             }
         }

@@ -147,6 +147,7 @@ mod tests {
         let pages = fs::read_dir(root().join("docs/tutorials")).unwrap();
         let mut pages: Vec<_> = pages.map(|it| it.unwrap().file_name()).collect();
         let mut followed = TUTORIALS.map(|it| format!("{it}.md"));
+        pages.retain(|page| page != ".DS_Store");
         pages.sort();
         followed.sort();
         assert_eq!(pages, followed.each_ref().map(String::as_str));

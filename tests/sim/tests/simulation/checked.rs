@@ -139,6 +139,7 @@ fn scenarios_raise_no_false_alarm() {
     for file in std::fs::read_dir(directory)
         .unwrap()
         .map(|it| it.unwrap().path())
+        .filter(|path| path.extension().is_some_and(|extension| extension == "txt"))
     {
         let script = Script::parse(&std::fs::read_to_string(&file).unwrap()).unwrap();
         let name = file.file_name().unwrap().to_string_lossy();
