@@ -1,6 +1,6 @@
 //! Runs the Rust blocks of the README and the manual as doctests.
 //!
-//! `cargo xtask tutorials` runs the tutorials. The SQLite guide and the simulator's guide are tested by their own crates.
+//! `cargo xtask tutorials` runs the tutorials. The simulator's guide is tested by its own crate.
 #![cfg(doctest)]
 
 macro_rules! pages {
@@ -20,5 +20,6 @@ pages! {
     json_api "docs/guides/json-api.md"
     leases "docs/guides/leases.md"
     production "docs/guides/production.md"
+    sqlite "docs/guides/sqlite.md"
     witness "docs/guides/witness.md"
 }

@@ -72,11 +72,7 @@ fn listed_pages() -> Result<Vec<String>> {
 /// Returns what a link in `page` becomes. Writes its target into `directory`, unless that is one of the `pages`.
 fn destination(page: &str, link: &str, pages: &[String], directory: &Path) -> Result<String> {
     let (file, fragment) = link.split_at(link.find('#').unwrap_or(link.len()));
-    let mut path = resolve(page, file)?;
-    // A package includes a page of the manual as a symbolic link.
-    if let Ok(original) = fs::read_link(root().join(&path)) {
-        path = resolve(&path, &original.to_string_lossy())?;
-    }
+    let path = resolve(page, file)?;
     let target = if pages.contains(&path) {
         site_name(&path).to_owned()
     } else if path.ends_with(".png") || path.ends_with(".svg") {

@@ -1,7 +1,7 @@
 //! A state that is larger than memory: one SQLite file on each node. This module needs the feature `sqlite`.
 //!
-// The file is a symbolic link to a page of the manual, so that cargo packs that page. Its links must not lead to other files.
-#![doc = include_str!("../../SQLITE.md")]
+//! Implement [`Database`], and use [`Sqlite`] of your type as the state machine. The guide `docs/guides/sqlite.md` in the
+//! repository has an example, and the rules for SQL, migrations and backups.
 
 mod authorizer;
 mod broken_tables;
