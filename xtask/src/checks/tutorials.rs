@@ -8,6 +8,7 @@ use crate::{
     setup::{
         javascript::require_node,
         std_library::{PICO, prefer_installed},
+        tools::Tool,
     },
     util::{
         console,
@@ -19,7 +20,8 @@ use anyhow::{Context, Result, bail, ensure};
 use noise::Noise;
 use script::Script;
 use std::{
-    env, fs,
+    env,
+    fs::{self, File},
     path::Path,
     process::Child,
     thread::sleep,
@@ -49,13 +51,29 @@ pub(crate) struct Options {
     /// The tutorials to follow [default: runtime and page; all with RAFTBARE_LONG=1]
     #[arg(value_parser = TUTORIALS)]
     names: Vec<String>,
+    /// Type the commands into an interactive zsh, as on a Mac, instead of running them in bash
+    #[arg(long)]
+    zsh: bool,
 }
 
 pub(crate) fn run() -> Result<()> {
-    run_with(&Options { names: Vec::new() })
+    run_with(&Options {
+        names: Vec::new(),
+        zsh: false,
+    })
 }
 
-pub(crate) fn run_with(Options { names }: &Options) -> Result<()> {
+pub(crate) fn run_in_zsh() -> Result<()> {
+    run_with(&Options {
+        names: TUTORIALS.map(str::to_owned).into(),
+        zsh: true,
+    })
+}
+
+pub(crate) fn run_with(Options { names, zsh }: &Options) -> Result<()> {
+    if *zsh {
+        Tool::Zsh.require()?;
+    }
     let scratch = scratch_directory()?;
     let is_chosen = |name: &&str| match names.is_empty() {
         true => env::var_os(LONG).is_some() || !SLOW.contains(name),
@@ -67,7 +85,7 @@ pub(crate) fn run_with(Options { names }: &Options) -> Result<()> {
     for name in TUTORIALS.into_iter().filter(is_chosen) {
         let page = format!("docs/tutorials/{name}.md");
         console::command(&format!("# {page}"));
-        follow(&page, scratch.path()).with_context(|| format!("{page} does not work"))?;
+        follow(&page, scratch.path(), *zsh).with_context(|| format!("{page} does not work"))?;
     }
     Ok(())
 }
@@ -89,17 +107,17 @@ fn share_builds(scratch: &Path) -> Result<()> {
     Ok(fs::write(scratch.join(".cargo/config.toml"), config)?)
 }
 
-fn follow(page: &str, scratch: &Path) -> Result<()> {
+fn follow(page: &str, scratch: &Path, is_zsh: bool) -> Result<()> {
     let ports = raftbare_ports::consecutive(script::PORTS.len() as u16);
     let script = Script::of(&fs::read_to_string(root().join(page))?, ports.start)?;
     let (home, outputs) = (scratch.join("home"), scratch.join("outputs"));
     fs::create_dir(&home)?;
     fs::create_dir(&outputs)?;
-    let mut bash = program("bash");
+    let mut shell = program(if is_zsh { "zsh" } else { "bash" });
     let functions = if page != firmware::TUTORIAL {
-        prefer_installed(&mut bash, npm::TARGET);
+        prefer_installed(&mut shell, npm::TARGET);
         String::new()
-    } else if prefer_installed(&mut bash, PICO) {
+    } else if prefer_installed(&mut shell, PICO) {
         PLAIN_CARGO.to_owned()
     } else {
         firmware::tutorial_cargo()?
@@ -108,33 +126,48 @@ fn follow(page: &str, scratch: &Path) -> Result<()> {
     let _noise = (page == RUNTIME)
         .then(|| Noise::start(&ports))
         .transpose()?;
-    let bash = bash
-        .arg(outputs.join("script"))
+    if is_zsh {
+        // Only an interactive zsh expands `!`, and takes `#` for an argument.
+        shell.args([
+            "--no-rcs",
+            "--interactive",
+            "--no-monitor",
+            "--no-zle",
+            "--no-prompt-sp",
+            "--no-prompt-cr",
+        ]);
+        shell
+            .envs([("PS1", ""), ("PS2", "")])
+            .stdin(File::open(outputs.join("script"))?);
+    } else {
+        shell.arg(outputs.join("script"));
+    }
+    let shell = shell
         .env("TUTORIAL_CHECKOUT", root())
         .env("TUTORIAL_OUTPUTS", &outputs)
         .env("TUTORIAL_BUILDS", outside_target_dir())
         .env_remove("CARGO_TARGET_DIR")
         .current_dir(&home)
         .spawn();
-    wait(bash.context("cannot start `bash`")?)?;
+    wait(shell.context("cannot start the shell")?)?;
     script.check(|line| Ok(fs::read_to_string(outputs.join(line.to_string()))?))?;
     fs::remove_dir_all(home)?;
     Ok(fs::remove_dir_all(outputs)?)
 }
 
-fn wait(mut bash: Child) -> Result<()> {
+fn wait(mut shell: Child) -> Result<()> {
     let start = Instant::now();
     while start.elapsed() < TIME_LIMIT {
-        if let Some(status) = bash.try_wait()? {
+        if let Some(status) = shell.try_wait()? {
             ensure!(status.success(), "the last block above failed ({status})");
             return Ok(());
         }
         sleep(Duration::from_millis(100));
     }
-    // SIGTERM lets the script end its background jobs.
-    let kill = format!("kill {}", bash.id());
+    // SIGHUP lets the script end its background jobs. An interactive shell would ignore SIGTERM.
+    let kill = format!("kill -HUP {}", shell.id());
     program("bash").args(["-c", &kill]).status()?;
-    bash.wait()?;
+    shell.wait()?;
     bail!("the last block above has not ended after {TIME_LIMIT:?}")
 }
 

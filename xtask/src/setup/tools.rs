@@ -47,6 +47,7 @@ pub(crate) enum Tool {
     Unix,
     Valgrind,
     Wine,
+    Zsh,
 }
 
 impl Tool {
@@ -117,6 +118,7 @@ impl Tool {
                 "wine",
                 "wine is missing: install Wine",
             ),
+            Self::Zsh => by_package(is_installed("zsh"), "zsh", "zsh is missing: install it"),
             Self::Node => by_check(javascript::require_node().map(drop)),
             Self::Python => python::find(),
             Self::Qemu => by_package(

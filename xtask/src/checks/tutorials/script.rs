@@ -1,4 +1,4 @@
-//! Turns the code blocks of a tutorial into one bash script, and checks the output that the tutorial shows.
+//! Turns the code blocks of a tutorial into one script for bash and zsh, and checks the output that the tutorial shows.
 //!
 //! | Info string of the block | Meaning |
 //! |---|---|
@@ -18,7 +18,10 @@ pub(super) const PORTS: Range<u16> = 7100..7120;
 const PRELUDE: &str = r#"set -e
 ln -s "$TUTORIAL_CHECKOUT" raftbare
 exec 8>&1
-trap 'status=$?; cat "${TUTORIAL_OUTPUT:-/dev/null}" >&8; kill -9 $(jobs -p) 2>/dev/null || true; exit $status' EXIT
+end_jobs() {
+    if [ -n "$ZSH_VERSION" ]; then eval 'kill -9 %${(k)^jobstates}'; else kill -9 $(jobs -p); fi
+}
+trap 'code=$?; cat "${TUTORIAL_OUTPUT:-/dev/null}" >&8; end_jobs 2>/dev/null || true; exit $code' EXIT
 "#;
 
 #[derive(Debug)]
@@ -43,7 +46,7 @@ impl Script {
                 ("sh", _) => {
                     text += &format!("cat <<'END_OF_BLOCK'\n\n# line {line}\n{body}END_OF_BLOCK\n");
                     text += &format!("TUTORIAL_OUTPUT=$TUTORIAL_OUTPUTS/{line}\n");
-                    text += &format!("{{\n{body}}} >\"$TUTORIAL_OUTPUT\" 2>&1 8>&-\n");
+                    text += &format!("{{\n{body}}} </dev/null >\"$TUTORIAL_OUTPUT\" 2>&1 8>&-\n");
                     // `set -e` ignores a failure inside `a && b`.
                     text += "(exit $?)\ncat \"$TUTORIAL_OUTPUT\"\nTUTORIAL_OUTPUT=\n";
                     last_commands = Some(line);
