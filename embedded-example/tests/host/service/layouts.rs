@@ -3,7 +3,7 @@
 use embassy_futures::join::join_array;
 use embassy_futures::select::select;
 use embassy_time::{Duration, Timer};
-use raftbare_embedded::service::Error;
+use raftbare_embedded::service::{BackgroundError, Error};
 use raftbare_embedded::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 
@@ -69,6 +69,34 @@ fn the_smallest_stores_hold_the_whole_state_of_their_layout() {
         cluster.boards.run(2_000);
         assert_eq!(cluster.services[0].status().usage.bytes, 4096);
     }
+}
+
+/// `StateTooLong` would promise that the command was not applied.
+#[test]
+fn a_write_that_times_out_at_a_board_whose_snapshot_does_not_fit_has_an_unknown_outcome() {
+    let mut cluster = Cluster::<Bytes>::new(3, 1);
+    let small = cluster.boards.layout;
+    cluster.boards.layout.snapshot_sectors += 1;
+    (2..=3).for_each(|id| cluster.power_on(id));
+    cluster.boards.layout = small;
+    cluster.power_on(1);
+    cluster.resize(0, 0).unwrap();
+    // Only the leader decides what fits, so board 1 must not lead.
+    cluster.boards.power_off(1);
+    cluster.boards.run(5_000);
+    cluster.power_on(1);
+    cluster.resize(5_000, 0).unwrap();
+    let is_stuck = |cluster: &Cluster<Bytes>| {
+        cluster.services[0].status().background_error == Some(BackgroundError::SnapshotTooLong)
+    };
+    for _ in 0..200 {
+        if !is_stuck(&cluster) {
+            let _ = cluster.resize(0, 0);
+        }
+    }
+    assert!(is_stuck(&cluster));
+    (2..=3).for_each(|id| cluster.boards.power_off(id));
+    assert_eq!(cluster.resize(0, 0), Err(Error::TimedOut));
 }
 
 #[test]
