@@ -175,7 +175,9 @@ export async function compare(contenders, nowMicroseconds) {
     }
     for (const { name, times } of runs) {
       const ratio = median(times.map((time, round) => runs[0].times[round] / time));
-      lines.push(`${kind}, ${name}: ${median(times).toFixed(1)} µs per commit, ${ratio.toFixed(2)} times the first's rate`);
+      lines.push(
+        `${kind}, ${name}: ${median(times).toFixed(1)} µs per commit, ${ratio.toFixed(2)} times the first's rate`,
+      );
     }
   }
   return lines;

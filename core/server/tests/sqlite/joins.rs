@@ -108,7 +108,7 @@ async fn a_node_joins_although_the_wal_grows_faster_than_its_link() {
     let one = donor(&cluster, 3_000_000).await;
     cluster.proxy(1).set(Link::Throttled(1_000_000));
     let write = async {
-        for round in 0..=u64::MAX {
+        for round in 0..=usize::MAX {
             one.write([fill(2, 200_000 + round), add(&round.to_string())].concat())
                 .await
                 .unwrap();

@@ -4,7 +4,6 @@
 //! *masked* schema, which declares each b-tree as a table with one column and the default collation. SQLite appends the cells of
 //! such a table to the copy without decoding or comparing them. The copy then gets the real schema, with its own root pages.
 
-use std::fs;
 use std::path::Path;
 
 use rusqlite::Connection;

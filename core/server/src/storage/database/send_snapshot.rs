@@ -9,7 +9,6 @@
 //! all commits into the file, and no WAL is sent.
 
 use std::error::Error as _;
-use std::fs;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::Path;
 use std::sync::Arc;
