@@ -121,7 +121,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 60
-          # A node needs up to three times the memory of its state. Set no CPU limit: throttling causes elections.
+          # A node needs up to three times the memory of its state, plus 100 MB. Set no CPU limit: throttling causes elections.
           resources:
             requests: { cpu: 500m, memory: 1Gi }
           securityContext:
