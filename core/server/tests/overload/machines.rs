@@ -51,8 +51,11 @@ pub(crate) trait Counter:
 {
     /// How many queries can run at once.
     const THREADS: usize;
+    /// Whether a single node queues a checksum among its queries when writes have paused.
+    const HAS_IDLE_CHECKSUM: bool;
 }
 
+/// The number of applied commands. The command `panic` is a poison command.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct InMemory(pub(crate) u64);
 
@@ -77,6 +80,7 @@ impl Queries for InMemory {
 
 impl Counter for InMemory {
     const THREADS: usize = 1;
+    const HAS_IDLE_CHECKSUM: bool = true;
 }
 
 pub(crate) struct Tables;
@@ -104,4 +108,5 @@ impl DatabaseQueries for Tables {
 
 impl Counter for InSqlite {
     const THREADS: usize = 16;
+    const HAS_IDLE_CHECKSUM: bool = false;
 }
