@@ -1,7 +1,10 @@
-//! Real processes, broken on purpose: killed, stopped, cut off and moved, while members and clients come and go.
-//! At the end, a bare majority must commit while the other nodes stay out.
+//! Chaos tests: a cluster of real processes stays consistent under random faults, and any connected majority makes progress.
 //!
-//! `cargo xtask chaos` runs longer, and with other seeds. A seed chooses the faults, but not what the processes do meanwhile.
+//! While clients write and the membership changes, a run kills processes, suspends them, partitions the network and changes
+//! addresses. Then it connects only a bare majority, which must commit. At last, the clients check the responses that they have got,
+//! and all voters must agree.
+//!
+//! `cargo xtask chaos` runs longer, and with other seeds. A seed selects the faults, but not the scheduling of the processes.
 #![cfg(unix)]
 
 mod jobs;
@@ -18,6 +21,8 @@ mod tables;
 mod witness;
 
 use std::collections::BTreeMap;
+use std::iter::repeat_n;
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use raftbare_kit::Link;
@@ -33,12 +38,17 @@ use program::{Load, Program};
 use service::Plain;
 use tables::JobTables;
 
-/// A run goes on for some seconds, and then until each of these has happened this often.
-type Least = (u64, &'static [(&'static str, usize)]);
+/// What a run must cover. It injects faults until it has reached both the duration and all counts.
+#[derive(Clone, Copy)]
+struct Coverage {
+    seconds: u64,
+    /// The minimum count of each event. A node has "loaded states" when it installs a snapshot or fetches a database.
+    events: &'static [(&'static str, usize)],
+}
 
-const FULL: Least = (
-    45,
-    &[
+const FULL: Coverage = Coverage {
+    seconds: 45,
+    events: &[
         ("kills", 50),
         ("stops", 2),
         ("cuts in both directions", 1),
@@ -48,11 +58,11 @@ const FULL: Least = (
         ("removals", 1),
         ("loaded states", 3),
     ],
-);
-/// The end of every run cuts links in both directions.
-const EACH_FAULT: Least = (
-    0,
-    &[
+};
+/// This needs no cuts in both directions, because every run ends with some.
+const EACH_FAULT: Coverage = Coverage {
+    seconds: 0,
+    events: &[
         ("kills", 15),
         ("stops", 1),
         ("cuts in one direction", 1),
@@ -61,11 +71,76 @@ const EACH_FAULT: Least = (
         ("removals", 1),
         ("loaded states", 1),
     ],
-);
-const BRIEF: Least = (0, &[("kills", 6), ("additions", 1), ("loaded states", 1)]);
+};
+const BRIEF: Coverage = Coverage {
+    seconds: 0,
+    events: &[("kills", 6), ("additions", 1), ("loaded states", 1)],
+};
 
-/// After this number of troubles, a change of the members can finish in peace. A copy of a large state needs that.
-const MAX_CHANGE_AGE: usize = 15;
+#[derive(Clone, Copy)]
+enum Fault {
+    KillOne,
+    KillTwo,
+    KillAll,
+    /// Suspends a process with `SIGSTOP`. It resumes with a stale view of the cluster, perhaps as a deposed leader.
+    Stop,
+    /// Restarts a node at another address.
+    Move,
+    Partition,
+}
+
+/// The relative frequency of each fault.
+const FAULT_WEIGHTS: [(Fault, usize); 6] = [
+    (Fault::KillOne, 4),
+    (Fault::KillTwo, 2),
+    (Fault::KillAll, 1),
+    (Fault::Stop, 2),
+    (Fault::Move, 1),
+    (Fault::Partition, 3),
+];
+
+/// The links that a partition cuts.
+#[derive(Clone, Copy)]
+enum Partition {
+    FromNode,
+    ToNode,
+    AroundNode,
+    AroundPair,
+}
+
+const PARTITIONS: [Partition; 4] = [
+    Partition::FromNode,
+    Partition::ToNode,
+    Partition::AroundNode,
+    Partition::AroundPair,
+];
+
+/// How long killed nodes stay down.
+const DOWN_MS: Range<u64> = 0..500;
+/// How long a process stays suspended.
+const STOP_MS: Range<u64> = 200..2_000;
+/// How long a partition lasts at least.
+const PARTITION_MS: Range<u64> = 500..2_000;
+const BETWEEN_FAULTS_MS: Range<u64> = 200..1_000;
+/// How long a node is isolated before the final power failure.
+const LAG_MS: Range<u64> = 1_000..8_000;
+
+/// After one in this many faults, all partitions end.
+const HEAL_ONE_IN: u64 = 2;
+/// One in this many partitions stalls its connections instead of closing them.
+const STALL_ONE_IN: u64 = 3;
+/// The chance that the final power failure hits a node.
+const POWER_FAILURE_PER_MILLE: u64 = 750;
+/// The bound of the random number with which a [`Program`] selects a membership change.
+const CHANGE_CHOICES: u64 = 1 << 20;
+/// After this many faults, a membership change may finish without further faults. The transfer of a large state needs that.
+const MAX_FAULTS_PER_CHANGE: usize = 15;
+/// Each poll of a membership change can send a request, so this limits their rate.
+const CHANGE_POLL_INTERVAL: Duration = Duration::from_millis(300);
+/// How long a run may exceed its duration to reach the counts of its [`Coverage`].
+const MAX_OVERTIME: Duration = TIMEOUT.saturating_mul(5);
+const DEFAULT_SEED: u64 = 1;
+const SECONDS_PER_MINUTE: u64 = 60;
 
 #[tokio::test]
 async fn a_service_survives_random_faults() {
@@ -92,8 +167,8 @@ async fn the_key_value_server_survives_random_faults() {
 
 #[tokio::test]
 async fn a_cluster_with_a_witness_survives_random_faults() {
-    let seed = number("RAFTBARE_SEED", 1);
-    let length = Duration::from_secs(number("RAFTBARE_CHAOS_SECONDS", 0));
+    let seed = env_number("RAFTBARE_SEED", DEFAULT_SEED);
+    let length = Duration::from_secs(env_number("RAFTBARE_CHAOS_SECONDS", 0));
     tokio::join!(
         witness::run(witness::Fault::Kill, seed, length),
         witness::run(witness::Fault::Pause, seed.wrapping_add(1), length)
@@ -101,56 +176,58 @@ async fn a_cluster_with_a_witness_survives_random_faults() {
 }
 
 /// Returns [`FULL`] in a long run.
-fn full_or(short: Least) -> Least {
+fn full_or(short: Coverage) -> Coverage {
     let is_set = |variable| std::env::var_os(variable).is_some();
     let is_long = is_set("RAFTBARE_LONG") || is_set("RAFTBARE_CHAOS_SECONDS");
     if is_long { FULL } else { short }
 }
 
-fn number(variable: &str, default: u64) -> u64 {
-    std::env::var(variable).map_or(default, |it| it.parse().expect("a number"))
+fn env_number(variable: &str, default: u64) -> u64 {
+    std::env::var(variable).map_or(default, |value| value.parse().expect("a number"))
 }
 
-async fn run<P: Program>(program: P, (seconds, least): Least) {
-    let (seed, seconds) = (
-        number("RAFTBARE_SEED", 1),
-        number("RAFTBARE_CHAOS_SECONDS", seconds),
-    );
+async fn run<P: Program>(program: P, coverage: Coverage) {
+    let seed = env_number("RAFTBARE_SEED", DEFAULT_SEED);
+    let seconds = env_number("RAFTBARE_CHAOS_SECONDS", coverage.seconds);
     println!("{}: seed {seed}", P::NAME);
     let chaos = Chaos {
         program,
         nodes: Nodes::new(P::NODES),
         random: Random::new(seed),
         counts: BTreeMap::new(),
-        change_age: 0,
+        faults_during_change: 0,
     };
-    chaos.run(Duration::from_secs(seconds), least).await;
+    chaos
+        .run(Duration::from_secs(seconds), coverage.events)
+        .await;
 }
 
 struct Chaos<P> {
     program: P,
     nodes: Nodes,
     random: Random,
+    /// How often each event of a [`Coverage`] has happened.
     counts: BTreeMap<&'static str, usize>,
-    /// Number of troubles since the present change of the members began.
-    change_age: usize,
+    /// The number of faults since the current membership change began.
+    faults_during_change: usize,
 }
 
 impl<P: Program> Chaos<P> {
-    async fn run(mut self, length: Duration, least: &[(&str, usize)]) {
+    async fn run(mut self, length: Duration, required: &[(&str, usize)]) {
         self.start(&self.nodes.ids());
         let mut clients = P::Load::prepare(self.nodes.addresses()).await;
         self.program.expect_agreement(&mut self.nodes).await;
         clients.start(&mut self.random);
-        let (begun, mut minutes) = (Instant::now(), 0);
-        while begun.elapsed() < length || !self.is_enough(least) {
+        let begun = Instant::now();
+        let mut minutes = 0;
+        while begun.elapsed() < length || !self.has_covered(required) {
             assert!(
-                begun.elapsed() < length + 5 * TIMEOUT,
-                "too little has succeeded: {:?}",
+                begun.elapsed() < length + MAX_OVERTIME,
+                "the run has not reached the counts {required:?}: {:?}",
                 self.counts
             );
-            self.trouble().await;
-            if begun.elapsed().as_secs() / 60 > minutes {
+            self.inject_fault().await;
+            if begun.elapsed().as_secs() / SECONDS_PER_MINUTE > minutes {
                 minutes += 1;
                 println!(
                     "{}, {minutes} min: {:?}; {}",
@@ -160,7 +237,7 @@ impl<P: Program> Chaos<P> {
                 );
             }
         }
-        for _ in 0..=length.as_secs() / 60 {
+        for _ in 0..=length.as_secs() / SECONDS_PER_MINUTE {
             self.expect_majority_to_commit().await;
         }
         let seen = clients.end().await;
@@ -173,59 +250,71 @@ impl<P: Program> Chaos<P> {
         );
     }
 
-    fn is_enough(&mut self, least: &[(&str, usize)]) -> bool {
+    fn has_covered(&mut self, required: &[(&str, usize)]) -> bool {
         self.counts
             .insert("loaded states", self.nodes.count_in_logs(P::LOADED));
-        least
+        required
             .iter()
-            .all(|(what, least)| self.counts.get(what) >= Some(least))
+            .all(|(event, minimum)| self.counts.get(event) >= Some(minimum))
     }
 
-    fn count(&mut self, what: &'static str) {
-        *self.counts.entry(what).or_default() += 1;
+    fn count(&mut self, event: &'static str) {
+        *self.counts.entry(event).or_default() += 1;
     }
 
-    /// Does something bad, and makes most of it good again.
-    async fn trouble(&mut self) {
-        let choice = self.random.below(1 << 20);
-        self.change_age += 1;
-        if self.change_age > MAX_CHANGE_AGE {
+    /// Injects one random fault during a membership change. All processes run again afterwards, but partitions can remain.
+    async fn inject_fault(&mut self) {
+        let choice = self.random.below(CHANGE_CHOICES);
+        self.faults_during_change += 1;
+        if self.faults_during_change > MAX_FAULTS_PER_CHANGE {
             self.heal().await;
         }
         if !self.is_changing().await {
-            self.change_age = 0;
+            self.faults_during_change = 0;
             self.program.begin_change(&mut self.nodes, choice);
         }
         let ids = self.nodes.ids();
-        let place = usize::try_from(self.random.below(ids.len() as u64)).unwrap();
-        let (victim, next) = (ids[place], ids[(place + 1) % ids.len()]);
-        match self.random.below(13) {
-            0..=3 => self.restart(&[victim], None).await,
-            4 | 5 => self.restart(&[victim, next], None).await,
-            6 => self.restart(&ids, None).await,
-            7 | 8 => {
-                // Then it goes on with what it believed before.
+        let index = usize::try_from(self.random.below(ids.len() as u64)).unwrap();
+        let victim = ids[index];
+        let next = ids[(index + 1) % ids.len()];
+        match self.pick_fault() {
+            Fault::KillOne => self.restart(&[victim], None).await,
+            Fault::KillTwo => self.restart(&[victim, next], None).await,
+            Fault::KillAll => self.restart(&ids, None).await,
+            Fault::Stop => {
                 self.nodes.processes[victim].signal(Signal::STOP);
-                self.pause(200, 2_000).await;
+                self.pause(STOP_MS).await;
                 self.nodes.processes[victim].signal(Signal::CONT);
                 self.count("stops");
             }
-            // The key-value server has all addresses on its command line.
-            9 if P::IS_KV => self.restart(&ids, Some(victim)).await,
-            // The oldest node stays, so that the others always know one address.
-            9 => {
-                self.restart(&[victim.max(ids[1])], Some(victim.max(ids[1])))
-                    .await;
+            // The key-value server has all addresses on its command line, so all nodes must restart.
+            Fault::Move if P::IS_KV => self.restart(&ids, Some(victim)).await,
+            Fault::Move => {
+                // The oldest node never moves, so that the others always know one address.
+                let moved = victim.max(ids[1]);
+                self.restart(&[moved], Some(moved)).await;
             }
-            _ => self.partition(victim, next).await,
+            Fault::Partition => self.partition(victim, next).await,
         }
-        self.pause(200, 1_000).await;
-        if self.random.below(2) == 0 {
+        self.pause(BETWEEN_FAULTS_MS).await;
+        if self.one_in(HEAL_ONE_IN) {
             self.nodes.set_links(Link::Open, |_, _| true);
         }
     }
 
-    /// Continues the change of the members. Returns whether it is still in progress.
+    fn pick_fault(&mut self) -> Fault {
+        let weights = FAULT_WEIGHTS.into_iter();
+        let faults: Vec<_> = weights
+            .flat_map(|(fault, weight)| repeat_n(fault, weight))
+            .collect();
+        *self.random.pick(&faults).unwrap()
+    }
+
+    fn one_in(&mut self, count: u64) -> bool {
+        self.random.below(count) == 0
+    }
+
+    /// Continues the membership change. Returns whether it is still in progress.
     async fn is_changing(&mut self) -> bool {
         if let Some(made) = self.program.continue_change(&mut self.nodes).await {
             self.count(made);
@@ -233,7 +322,7 @@ impl<P: Program> Chaos<P> {
         self.program.is_changing()
     }
 
-    /// Kills nodes, all at the same time, and starts them again. One of them can move meanwhile.
+    /// Kills nodes, all at the same time, and starts them again. The node `moved` gets a new address.
     async fn restart(&mut self, ids: &[u64], moved: Option<u64>) {
         let killed = self.nodes.kill(ids).await;
         killed.iter().for_each(|_| self.count("kills"));
@@ -241,7 +330,7 @@ impl<P: Program> Chaos<P> {
             self.nodes.give_address(id);
             self.count("moves");
         }
-        self.pause(0, 500).await;
+        self.pause(DOWN_MS).await;
         self.start(&killed);
     }
 
@@ -251,29 +340,29 @@ impl<P: Program> Chaos<P> {
         }
     }
 
-    /// Cuts some links. Some later trouble ends that.
+    /// Cuts links of the node `id`, or of the pair `id` and `other`. The links stay cut after this returns.
     async fn partition(&mut self, id: u64, other: u64) {
-        let how = if self.random.below(3) == 0 {
+        let link = if self.one_in(STALL_ONE_IN) {
             Link::Stalled
         } else {
             Link::Cut
         };
-        let (kind, is_in) = (self.random.below(4), |node| node == id || node == other);
-        self.nodes.set_links(how, |from, to| match kind {
-            0 => from == id,
-            1 => to == id,
-            2 => from == id || to == id,
-            _ => is_in(from) != is_in(to),
+        let partition = *self.random.pick(&PARTITIONS).unwrap();
+        let is_in_pair = |node| node == id || node == other;
+        self.nodes.set_links(link, |from, to| match partition {
+            Partition::FromNode => from == id,
+            Partition::ToNode => to == id,
+            Partition::AroundNode => from == id || to == id,
+            Partition::AroundPair => is_in_pair(from) != is_in_pair(to),
         });
-        self.count(if kind < 2 {
-            "cuts in one direction"
-        } else {
-            "cuts in both directions"
+        self.count(match partition {
+            Partition::FromNode | Partition::ToNode => "cuts in one direction",
+            Partition::AroundNode | Partition::AroundPair => "cuts in both directions",
         });
-        self.pause(500, 2_000).await;
+        self.pause(PARTITION_MS).await;
     }
 
-    /// Piles up faults under load, and then heals only a bare majority, which must commit without help. Ends without faults.
+    /// Checks liveness: after several faults under load, a bare majority must commit without the other nodes. Then heals all faults.
     async fn expect_majority_to_commit(&mut self) {
         // Only a settled membership tells this test which nodes are a majority.
         self.heal().await;
@@ -284,8 +373,12 @@ impl<P: Program> Chaos<P> {
         let lagging = *self.random.pick(&voters).unwrap();
         self.nodes
             .set_links(Link::Cut, |from, to| from == lagging || to == lagging);
-        self.pause(1_000, 8_000).await;
-        let victims = Vec::from_iter(ids.iter().copied().filter(|_| self.random.chance(750)));
+        self.pause(LAG_MS).await;
+        let victims = Vec::from_iter(
+            ids.iter()
+                .copied()
+                .filter(|_| self.random.chance(POWER_FAILURE_PER_MILLE)),
+        );
         let killed = self.nodes.kill(&victims).await;
 
         voters.sort_by_cached_key(|_| self.random.next_u64());
@@ -307,21 +400,19 @@ impl<P: Program> Chaos<P> {
     }
 
     /// Lets the current faults last for a random time.
-    async fn pause(&mut self, from_ms: u64, to_ms: u64) {
-        sleep(Duration::from_millis(
-            from_ms + self.random.below(to_ms - from_ms),
-        ))
-        .await;
+    async fn pause(&mut self, range_ms: Range<u64>) {
+        let millis = range_ms.start + self.random.below(range_ms.end - range_ms.start);
+        sleep(Duration::from_millis(millis)).await;
     }
 
+    /// Ends all partitions, and waits until the membership change has finished.
     async fn heal(&mut self) {
         self.nodes.set_links(Link::Open, |_, _| true);
         let is_done = async || {
             if !self.is_changing().await {
                 return Some(());
             }
-            // Each poll can send a request, so this limits their rate.
-            sleep(Duration::from_millis(300)).await;
+            sleep(CHANGE_POLL_INTERVAL).await;
             None
         };
         wait::until_some("the membership change ends without faults", is_done).await;
