@@ -38,13 +38,16 @@ fn comments(page: &str) -> Vec<&str> {
     for line in page.lines().map(str::trim) {
         if let Some(info) = line.strip_prefix("```") {
             let language = info.split(' ').next().unwrap_or_default();
-            is_shell = ["sh", "bash", "zsh", "shell", "console"].contains(&language) && !info.contains("title=");
+            is_shell = ["sh", "bash", "zsh", "shell", "console"].contains(&language)
+                && !info.contains("title=");
             end_of_data = None;
         } else if end_of_data.is_some() {
             end_of_data.take_if(|end| *end == line);
         } else if is_shell {
             comments.extend(has_comment(line).then_some(line));
-            let words = line.split_once("<<").map(|(_, rest)| rest.split_whitespace());
+            let words = line
+                .split_once("<<")
+                .map(|(_, rest)| rest.split_whitespace());
             end_of_data = words.and_then(|mut words| Some(words.next()?.trim_matches(['\'', '"'])));
         }
     }

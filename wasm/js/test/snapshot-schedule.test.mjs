@@ -29,9 +29,9 @@ test("with a small state, a snapshot waits for 1,000 commands", async () => {
 });
 
 test("with a large state, a snapshot waits until the log is as large", async () => {
-  // A command counts with its header, and with 64 bytes for its place in memory.
-  const commands = await commandsPerSnapshot({ stateBytes: 300_000 });
-  assert.ok(commands > 300_000 / 120 && commands < 300_000 / 60, `${commands} commands`);
+  // With its header and its place in memory, a short command counts as about 150 bytes.
+  const commands = await commandsPerSnapshot({ stateBytes: 450_000 });
+  assert.ok(commands > 2_500 && commands < 3_500, `${commands} commands`);
 });
 
 test("if `apply` is slow, a snapshot keeps the replay short, but waits for 1,000 commands", async () => {

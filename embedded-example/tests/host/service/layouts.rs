@@ -77,7 +77,11 @@ fn a_write_that_times_out_at_a_board_whose_snapshot_does_not_fit_has_an_unknown_
     let mut cluster = Cluster::<Bytes>::new(3, 1);
     let small = cluster.boards.layout;
     cluster.boards.layout.snapshot_sectors += 1;
-    (2..=3).for_each(|id| cluster.power_on(id));
+    for id in 2..=3 {
+        let erased = vec![0xff; cluster.boards.layout.len() as usize];
+        cluster.boards.write_image(id, erased);
+        cluster.power_on(id);
+    }
     cluster.boards.layout = small;
     cluster.power_on(1);
     cluster.resize(0, 0).unwrap();

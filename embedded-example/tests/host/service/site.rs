@@ -9,15 +9,28 @@ use std::task::{Context, Poll, Waker};
 
 use embassy_futures::join::join;
 use embassy_time::{Duration, MockDriver};
-use raftbare_embedded::StateMachine;
 use raftbare_embedded::link::{Kind, MAX_PAYLOAD, Network};
 use raftbare_embedded::service::{Config, Service};
 use raftbare_embedded::store::{Layout, Store};
+use raftbare_embedded::{Board, StateMachine};
 
-use super::{Image, new_service};
+use super::{new_service, pump};
 use crate::support::boards::{Boards, Program};
 use crate::support::nor::{Memory, Nor};
 use crate::support::task::Task;
+
+/// A board as the board crates make it: with an image ID, and with the watchdog period of the pump and the junction.
+struct Controller;
+
+impl Board for Controller {
+    fn image_id(&self) -> Option<u32> {
+        Some(1)
+    }
+
+    fn watchdog_ms(&self) -> Option<u32> {
+        Some(pump::WATCHDOG_MS)
+    }
+}
 
 /// The store of a type of board.
 pub(crate) struct Chip {
@@ -125,21 +138,9 @@ impl Site {
         );
         let node = Task::new(async move {
             match id {
-                1 => {
-                    service
-                        .run_on(config, &post, stores.0, Image(Some(1)))
-                        .await
-                }
-                2 => {
-                    service
-                        .run_on(config, &post, stores.1, Image(Some(1)))
-                        .await
-                }
-                _ => {
-                    service
-                        .run_on(config, &post, stores.2, Image(Some(1)))
-                        .await
-                }
+                1 => service.run_on(config, &post, stores.0, Controller).await,
+                2 => service.run_on(config, &post, stores.1, Controller).await,
+                _ => service.run_on(config, &post, stores.2, Controller).await,
             }
         });
         let both = join(node, Task::new(task(service)));
