@@ -58,10 +58,12 @@
 //! - **Debuggers.** A debugger that halts the processor can pause the watchdog too, while the outputs stay on. With
 //!   `defmt`, the reset after a panic waits for the probe.
 //!
-//! This module imports only constants, from `board` and `service`.
+//! This module imports only constants, from `board`.
 
 use crate::board::{FEED_GAP_MS, FEED_MS};
-use crate::service::STALE_MS;
+
+/// The value of [`STALE_MS`](crate::service::STALE_MS).
+pub(crate) const DEFAULT_STALE_MS: u64 = 1_500;
 
 /// The period that `take` and `take_all` of the boards use. It is also the longest: an RP2040 cannot count much further.
 pub const DEFAULT_MS: u32 = 8_000;
@@ -76,14 +78,14 @@ const _: () = assert!(with_drift(FEED_GAP_MS + FEED_MS + MAX_BLOCKING_MS) < MIN_
 
 /// Returns the time after a commit by which every other board has either acted on it, found its state stale, or been reset.
 ///
-/// This is the sum of [`STALE_MS`], [`MAX_BLOCKING_MS`] and the longest watchdog period in the cluster, plus an eighth for
-/// clocks that run at different rates. It holds only if the task that drives the output awaits nothing but its
+/// This is the sum of [`STALE_MS`](crate::service::STALE_MS), [`MAX_BLOCKING_MS`] and the longest watchdog period in the cluster,
+/// plus an eighth for clocks that run at different rates. It holds only if the task that drives the output awaits nothing but its
 /// [`Watcher`](crate::service::Watcher) and timers beside it, because the node keeps feeding the watchdog while that task waits.
 ///
 /// With [`Config::max_staleness`](crate::service::Config::max_staleness), use [`min_takeover_ms_with_staleness`] instead.
 #[must_use]
 pub const fn min_takeover_ms(watchdog_ms: u32) -> u64 {
-    min_takeover_ms_with_staleness(watchdog_ms, STALE_MS)
+    min_takeover_ms_with_staleness(watchdog_ms, DEFAULT_STALE_MS)
 }
 
 /// Like [`min_takeover_ms`], for a cluster in which any board has a longer

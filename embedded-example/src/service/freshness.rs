@@ -5,9 +5,9 @@
 
 use raftbare_service::engine::RequestId;
 
-/// The maximum staleness of a [current](super::View::current) state, in milliseconds, unless you raise it with
+/// The maximum staleness of a [current](super::View::current) state, 1,500 milliseconds, unless you raise it with
 /// [`Config::max_staleness`](super::Config::max_staleness).
-pub const STALE_MS: u64 = 1_500;
+pub const STALE_MS: u64 = crate::watchdog::DEFAULT_STALE_MS;
 
 /// Confirms the state periodically with linearizable reads, each of which needs the leader and a majority.
 #[derive(Debug)]

@@ -76,7 +76,7 @@ fn the_smallest_stores_hold_the_whole_state_of_their_layout() {
 fn a_write_that_times_out_at_a_board_whose_snapshot_does_not_fit_has_an_unknown_outcome() {
     let mut cluster = Cluster::<Bytes>::new(3, 1);
     let small = cluster.boards.layout;
-    cluster.boards.layout.snapshot_sectors += 1;
+    cluster.boards.layout.snapshot_sectors += 3;
     for id in 2..=3 {
         let erased = vec![0xff; cluster.boards.layout.len() as usize];
         cluster.boards.write_image(id, erased);
@@ -89,7 +89,7 @@ fn a_write_that_times_out_at_a_board_whose_snapshot_does_not_fit_has_an_unknown_
     cluster.boards.power_off(1);
     cluster.boards.run(5_000);
     cluster.power_on(1);
-    cluster.resize(5_000, 0).unwrap();
+    cluster.resize(12_000, 0).unwrap();
     let is_stuck = |cluster: &Cluster<Bytes>| {
         cluster.services[0].status().background_error == Some(BackgroundError::SnapshotTooLong)
     };
