@@ -37,3 +37,7 @@ test("with a large state, a snapshot waits until the log is as large", async () 
 test("if `apply` is slow, a snapshot keeps the replay short, but waits for 1,000 commands", async () => {
   assert.equal(await commandsPerSnapshot({ stateBytes: 300_000, applyMs: 2 }), 1_000);
 });
+
+test("with a very large state, a snapshot waits for 5,000 entries at most", async () => {
+  assert.equal(await commandsPerSnapshot({ stateBytes: 2_000_000 }), 5_000);
+});

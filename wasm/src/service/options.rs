@@ -25,7 +25,8 @@ pub(super) fn engine_options(seed: u64, store: u64, is_dynamic: bool) -> Options
     options.driver.heartbeat_ms = 100;
     options.driver.election_ms = 500;
     let replica = &mut options.driver.replica;
-    replica.snapshot_after = 1_000;
+    // This bounds the replay at a start. `js/src/service/snapshot-schedule.ts` usually asks earlier.
+    replica.snapshot_after = 5_000;
     replica.keep_bytes = KEEP_BYTES;
     // The leader does not step down while writes to a store take up to two seconds.
     let silent_timeouts = 20;

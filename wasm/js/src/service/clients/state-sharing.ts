@@ -1,4 +1,7 @@
 import type { ClientResponse } from "../../client/protocol.js";
+import type { Service } from "../service.js";
+
+type Source<State> = Pick<Service<State, unknown>, "state" | "status" | "subscribe">;
 
 /** After sending states to watchers, the server pauses for this many times as long. So writes keep 80 % of its time. */
 const PAUSE_FACTOR = 4;
@@ -16,7 +19,7 @@ interface Numbered<State> {
 
 /** Shares each state among a server's clients, and gives the sending of states to watchers a part of the time. */
 export class StateSharing<State> {
-  readonly #source: { readonly state: State };
+  readonly #service: Source<State>;
   readonly #toJson: (state: State) => unknown;
   #current: Numbered<State>;
   /** The counter of the state that watchers may get at once. So one write reaches all of them without a pause. */
@@ -25,10 +28,10 @@ export class StateSharing<State> {
   #resumeMs = 0;
   #pause: Promise<void> | undefined;
 
-  constructor(source: { readonly state: State }, toJson: (state: State) => unknown) {
-    this.#source = source;
+  constructor(service: Source<State>, toJson: (state: State) => unknown) {
+    this.#service = service;
     this.#toJson = toJson;
-    this.#current = { index: 1, value: source.state };
+    this.#current = { index: 1, value: service.state };
   }
 
   /** Returns the response with the current state, unless the client knows that state. */
@@ -45,12 +48,8 @@ export class StateSharing<State> {
     if (index <= known) return undefined;
     const pauseMs = this.#resumeMs - performance.now();
     if (index !== this.#released && pauseMs >= MIN_PAUSE_MS) {
-      this.#pause ??= new Promise((resolve) => {
-        const end = (): void => {
-          this.#pause = undefined;
-          resolve();
-        };
-        setTimeout(end, pauseMs).unref();
+      this.#pause ??= this.#waitWhileWriting(pauseMs).then(() => {
+        this.#pause = undefined;
       });
       await this.#pause;
     }
@@ -61,6 +60,29 @@ export class StateSharing<State> {
     return response;
   }
 
+  /** Makes a pause. It ends early if the service stops, or if no write needs it for as long as the sending has taken. */
+  #waitWhileWriting(pauseMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      let timer: NodeJS.Timeout | undefined;
+      let unsubscribe: (() => void) | undefined;
+      const end = (): void => {
+        clearTimeout(timer);
+        unsubscribe?.();
+        this.#resumeMs = 0;
+        resolve();
+      };
+      const wait = (): void => {
+        const before = this.#service.state;
+        const check = (): void =>
+          this.#service.state === before || performance.now() >= this.#resumeMs ? end() : wait();
+        timer = setTimeout(check, pauseMs / PAUSE_FACTOR).unref();
+      };
+      if (this.#service.status.role === "stopped") return end();
+      unsubscribe = this.#service.subscribe(() => this.#service.status.role === "stopped" && end());
+      wait();
+    });
+  }
+
   /** Records the time that a response to a watcher has just taken. */
   spend(spentMs: number): void {
     const nowMs = performance.now();
@@ -69,7 +91,7 @@ export class StateSharing<State> {
   }
 
   #refresh(): Numbered<State> {
-    const { state } = this.#source;
+    const { state } = this.#service;
     if (state !== this.#current.value) this.#current = { index: this.#current.index + 1, value: state };
     return this.#current;
   }
