@@ -191,13 +191,14 @@ test("the recording of two leaders names its broken rule, shows the moment, and 
     async (page) => {
       await page.getByRole("button", { name: "Two leaders" }).click();
       await drop(page, { "two.jsonl": (await downloadFile(page, "JSON lines")).text });
+      // Until the recording is open, the page shows the same broken rule for the simulation.
+      await expect.poll(() => page.getByRole("region", { name: "Network" }).innerText()).toMatch(/^Network\s+Unknown/);
       const rule = page.locator(".guarantees li", { hasText: "Election Safety" });
       await expect.poll(() => rule.innerText()).toMatch(/^✕ Election Safety.*lead term 2/s);
       expect(await page.locator(".headline").innerText()).toContain("is broken");
       await rule.getByRole("button", { name: /^Go to/ }).click();
       expect(await page.locator(".headline").innerText()).toMatch(/^Election Safety is broken/);
       expect(await page.locator(".stage .node.leader").count()).toBe(2);
-      expect(await page.getByRole("region", { name: "Network" }).innerText()).toMatch(/^Network\s+Unknown/);
       expect(await accessibilityViolations(page)).toEqual([]);
     },
     { drawers: ["Break it", "Network", "Files"] },
