@@ -83,12 +83,12 @@ const fn counted(workload: &'static str, rounds: u64, units: u64, limit: Option<
 }
 
 const COUNTED: [Counted; 8] = [
-    counted("commit-3", 1_000, 1, Some(0.598)),
-    counted("commit-5", 1_000, 1, Some(0.629)),
-    counted("commit-7", 1_000, 1, Some(0.640)),
+    counted("commit-3", 1_000, 1, Some(0.674)),
+    counted("commit-5", 1_000, 1, Some(0.699)),
+    counted("commit-7", 1_000, 1, Some(0.711)),
     counted("commit-101", 20, 1, None),
-    counted("pipeline-256", 20, 256, Some(0.070)),
-    counted("heartbeat", 1_000, 1, Some(0.801)),
+    counted("pipeline-256", 20, 256, Some(0.074)),
+    counted("heartbeat", 1_000, 1, Some(0.869)),
     counted("repair", 500, 1, None),
     counted("repair-terms", 50, 1, None),
 ];

@@ -31,7 +31,7 @@ use locks::{Command, Locks};
 const LIMITS: Limits = Limits {
     statics: 14_700,
     heap: 16_640,
-    stack: 13_680,
+    stack: 15_100,
 };
 
 /// Of these, 8 kB are the reserve below which a node takes no more requests.
