@@ -1,5 +1,5 @@
 // `raftbare/service` in simulated time: a node starts from whatever it has stored.
-import { Disk, Network, ended, wait } from "./simulated.mjs";
+import { Disk, Network, ended, wait, work } from "./simulated.mjs";
 import assert from "node:assert/strict";
 import test from "node:test";
 import { Service } from "raftbare/service";
@@ -23,7 +23,11 @@ async function restartedAfter(t, machine, commands) {
 
 test("a state that has grown beyond 64 MiB is saved and loaded, and a command can shrink it", async (t) => {
   const [save, load] = [(size) => new Uint8Array(size), ({ length }) => length];
-  const machine = { initial: 0, apply: (size, more) => size + more, save, load };
+  const apply = (size, more) => {
+    work(1); // With a fast `apply`, the snapshot of so large a state would wait for more commands.
+    return size + more;
+  };
+  const machine = { initial: 0, apply, save, load };
   const node = await restartedAfter(t, machine, [2 ** 26 + 1]);
   assert.equal(await ended(node.write(-(2 ** 26))), 1);
 });
