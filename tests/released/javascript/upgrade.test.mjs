@@ -11,10 +11,10 @@ import * as released from "./released-service.mjs";
 /** @typedef {"name" | "firstNodes"} Kind */
 
 const RELEASES = { released, today };
-/** A node takes a snapshot after 1,000 commands, and keeps 1 MiB of the log before it. So it drops some of these commands. */
+/** A node takes a snapshot after 16 MiB at the latest, and keeps 1 MiB of the log. So it drops some of these commands. */
 const BEYOND_LOG = 1_200;
 const RECORD_KEY = -1_002;
-const PADDING = " ".repeat(6_000);
+const PADDING = " ".repeat(15_000);
 
 /** The store and the process of a member. */
 class Member {
