@@ -76,7 +76,7 @@ enum Task {
     Proof(proof::Options),
     /// Follow the tutorials of the manual, and check their output
     Tutorials(tutorials::Options),
-    /// Check that the workspace compiles for Windows; with `--wine`, test the server
+    /// Check that the workspace compiles for Windows; with `--wine`, test the servers
     Windows(windows::Options),
     /// Restore, recover, move and replace the nodes of a service under client load
     Faults(faults::Options),

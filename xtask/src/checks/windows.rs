@@ -1,4 +1,4 @@
-//! `cargo xtask windows`: checks that the workspace compiles for Windows, or runs the tests of `raftbare-server` under Wine.
+//! `cargo xtask windows`: checks that the workspace compiles for Windows, or runs the tests of the servers under Wine.
 
 use crate::{
     setup::{std_library::WINDOWS, toolchain::Toolchain, tools::Tool},
@@ -16,7 +16,7 @@ const MINGW: &str = "x86_64-pc-windows-gnu";
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
-    /// Build the tests of `raftbare-server` with MinGW, and run them under Wine
+    /// Build the tests of `raftbare-server` and `raftbare-kv` with MinGW, and run them under Wine
     #[arg(long)]
     wine: bool,
 }
@@ -57,14 +57,8 @@ fn wine() -> Result<()> {
     add_random_numbers(&directory)?;
     run(Toolchain::for_target(MINGW)?
         .cargo("test")
-        .args([
-            "--locked",
-            "-p",
-            "raftbare-server",
-            "--all-features",
-            "--tests",
-            "--no-fail-fast",
-        ])
+        .args(["--locked", "-p", "raftbare-server", "-p", "raftbare-kv"])
+        .args(["--all-features", "--tests", "--no-fail-fast"])
         .args(["--profile", "dev", "--target-dir"])
         .arg(&directory)
         .env("CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER", "wine")

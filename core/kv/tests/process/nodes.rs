@@ -96,6 +96,7 @@ fn the_leader_hands_over() {
 }
 
 /// Each transfer would hold up the writes, for as long as the command retries.
+#[cfg(unix)]
 #[test]
 fn no_transfer_begins_to_a_node_that_is_down() {
     let mut nodes = Nodes::running(3);
