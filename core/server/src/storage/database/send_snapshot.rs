@@ -10,9 +10,9 @@
 
 use std::error::Error as _;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
-use std::path::Path;
-use std::sync::Arc;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering::SeqCst;
+use std::sync::{Arc, Weak};
 
 use tracing::info;
 
@@ -40,9 +40,11 @@ pub(crate) enum DeletedRows {
 /// A copy in progress. Checkpoints are suspended from [`begin`](Self::begin) until it is dropped.
 #[derive(Debug)]
 pub(crate) struct SnapshotSender {
-    /// Shares a connection, so it is dropped before the WAL.
     suspension: Option<Suspension>,
-    wal: Arc<Wal>,
+    /// A copy that waits for its receiver does not keep the database open, because Windows cannot replace an open file.
+    wal: Weak<Wal>,
+    /// The path of the database.
+    path: PathBuf,
     database_len: u64,
     /// The number of bytes that the copy needs of the WAL. Can be 0.
     wal_len: u64,
@@ -54,10 +56,11 @@ pub(crate) struct SnapshotSender {
 
 impl SnapshotSender {
     /// Prepares a copy, which will contain at least the transactions that are committed now.
-    pub(crate) fn new(wal: Arc<Wal>) -> Self {
+    pub(crate) fn new(wal: &Arc<Wal>) -> Self {
         Self {
             suspension: None,
-            wal,
+            wal: Arc::downgrade(wal),
+            path: wal.path.clone(),
             database_len: 0,
             wal_len: 0,
             wal_header: Vec::new(),
@@ -67,7 +70,7 @@ impl SnapshotSender {
 
     /// Writes the copy as a single file, which replaces an existing file only once the copy is complete and verified.
     pub(crate) fn back_up(self, path: &Path, deleted_rows: DeletedRows) -> io::Result<()> {
-        if Files::of(self.wal.path.parent().unwrap_or(Path::new(""))).contains(path) {
+        if Files::of(self.path.parent().unwrap_or(Path::new(""))).contains(path) {
             return Err(io::Error::new(
                 io::ErrorKind::InvalidInput,
                 format!(
@@ -116,21 +119,23 @@ impl SnapshotSender {
 
     /// Suspends the checkpoints, and returns the length of the database file.
     pub(super) fn begin(&mut self) -> Result<u64> {
-        let (suspension, size) = self.wal.suspend_checkpoints()?;
+        let wal = self.wal.upgrade().ok_or_else(changed)?;
+        let (suspension, size) = wal.suspend_checkpoints()?;
         self.suspension = Some(suspension);
-        self.database_len = self.wal.database_len();
+        self.database_len = wal.database_len();
         if size.pending > 0 {
             self.wal_len = HEADER + size.len;
-            self.wal_header = self.read(WAL, 0, HEADER)?;
+            self.wal_header = read(&wal, WAL, 0, HEADER)?;
         }
         Ok(self.database_len)
     }
 
     /// Returns the next chunk, which is from one of the two files. At the end, the result is empty.
     pub(super) fn next(&mut self) -> Result<Vec<u8>> {
+        let wal = self.wal.upgrade().ok_or_else(changed)?;
         let chunk = match self.offset.checked_sub(self.database_len) {
-            None => self.read(DATABASE, self.offset, self.database_len),
-            Some(offset) => self.read(WAL, offset, self.wal_len),
+            None => read(&wal, DATABASE, self.offset, self.database_len),
+            Some(offset) => read(&wal, WAL, offset, self.wal_len),
         };
         // These checks follow the read, so the chunk is from before any change.
         if self.lacks_room() {
@@ -140,14 +145,11 @@ impl SnapshotSender {
             ));
         }
         // A WAL that was completely checkpointed just before the copy can restart once. Its header changes then.
-        let has_restarted = self.wal_len > 0 && self.wal_header != self.read(WAL, 0, HEADER)?;
+        let has_restarted = self.wal_len > 0 && self.wal_header != read(&wal, WAL, 0, HEADER)?;
         // If the pending frames shrink the database, their checkpoint by another process truncates the file.
-        let has_shrunk = self.wal.database_len() < self.database_len;
-        if has_restarted || has_shrunk || self.wal.is_closed.load(SeqCst) {
-            return Err(DatabaseError::new(
-                StopKind::Other,
-                "the database has changed during the copy: try again",
-            ));
+        let has_shrunk = wal.database_len() < self.database_len;
+        if has_restarted || has_shrunk || wal.is_closed.load(SeqCst) {
+            return Err(changed());
         }
         let chunk = chunk?;
         self.offset += chunk.len() as u64;
@@ -157,16 +159,21 @@ impl SnapshotSender {
     /// Returns whether the checkpoints have resumed, which makes this copy fail, because the disk lacks room for the WAL.
     pub(super) fn lacks_room(&self) -> bool {
         self.suspension.as_ref().is_some_and(Suspension::is_lifted)
-            && !self.wal.is_closed.load(SeqCst)
+            && (self.wal.upgrade()).is_some_and(|wal| !wal.is_closed.load(SeqCst))
     }
+}
 
-    /// Reads up to a chunk of a file, from `start` towards `end`.
-    fn read(&self, file: usize, start: u64, end: u64) -> io::Result<Vec<u8>> {
-        let mut bytes = vec![0; (end - start).min(MAX_CHUNK as u64) as usize];
-        let mut file = lock(&self.wal.readable[file]);
-        file.seek(SeekFrom::Start(start))?;
-        file.read_exact(&mut bytes).map(|()| bytes)
-    }
+fn changed() -> DatabaseError {
+    let text = "the database has changed during the copy: try again";
+    DatabaseError::new(StopKind::Other, text)
+}
+
+/// Reads up to a chunk of a file, from `start` towards `end`.
+fn read(wal: &Wal, file: usize, start: u64, end: u64) -> io::Result<Vec<u8>> {
+    let mut bytes = vec![0; (end - start).min(MAX_CHUNK as u64) as usize];
+    let mut file = lock(&wal.readable[file]);
+    file.seek(SeekFrom::Start(start))?;
+    file.read_exact(&mut bytes).map(|()| bytes)
 }
 
 #[cfg(test)]
@@ -226,7 +233,7 @@ mod tests {
         }
 
         fn copy_during(&self, mut checkpoint: impl FnMut() -> Result<()>) -> Result<(u64, u64)> {
-            let mut copy = SnapshotSender::new(self.wal.clone());
+            let mut copy = SnapshotSender::new(&self.wal);
             files::remove(&self.files.staged())?;
             let mut staged = StagedCopy::create(&self.files.staged())?;
             staged.set_database_len(copy.begin()?);
@@ -285,7 +292,7 @@ mod tests {
             assert_eq!(source.copy_during(after_read)?.0, 3, "{mode}");
 
             // A copy outlives the copy that has suspended the checkpoints.
-            let mut first = Some(SnapshotSender::new(source.wal.clone()));
+            let mut first = Some(SnapshotSender::new(&source.wal));
             first.as_mut().unwrap().begin()?;
             source.write(4)?;
             let after_first = || {
@@ -305,7 +312,7 @@ mod tests {
         source.wal.checkpoint()?;
         let shrink = "UPDATE raftbare SET bytes = NULL; VACUUM";
         source.tables.execute_batch(shrink)?;
-        let mut copy = SnapshotSender::new(source.wal.clone());
+        let mut copy = SnapshotSender::new(&source.wal);
         copy.begin()?;
         drop(reader);
         source.outside_checkpoint("PASSIVE")?;
@@ -318,7 +325,7 @@ mod tests {
     fn a_copy_fails_once_the_checkpoints_have_resumed() -> Result<()> {
         let source = Source::new()?;
         source.write(1)?;
-        let mut copy = SnapshotSender::new(source.wal.clone());
+        let mut copy = SnapshotSender::new(&source.wal);
         copy.begin()?;
         source.write(2)?;
         source.wal.abort_copies();
@@ -326,10 +333,26 @@ mod tests {
         let error = copy.next().unwrap_err().into_stop();
         assert_eq!(error.kind(), StopKind::DiskFull);
         // The failed copy neither blocks nor releases the next one.
-        let mut next = SnapshotSender::new(source.wal.clone());
+        let mut next = SnapshotSender::new(&source.wal);
         next.begin()?;
         drop(copy);
         assert!(source.wal.has_copy());
+        Ok(())
+    }
+
+    /// Sealing needs the only connection to the database. On Windows, so does the removal.
+    #[test]
+    fn a_waiting_copy_does_not_keep_the_database_open() -> Result<()> {
+        let source = Source::new()?;
+        source.write(1)?;
+        let mut copy = SnapshotSender::new(&source.wal);
+        copy.begin()?;
+        source.wal.close();
+        drop(source.wal);
+        source.files.seal(source.tables)?;
+        files::remove(&source.files.database())?;
+        let error = copy.next().unwrap_err().to_string();
+        assert!(error.ends_with("try again"), "{error}");
         Ok(())
     }
 }

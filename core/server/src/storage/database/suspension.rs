@@ -4,7 +4,7 @@
 //! running read, and does not restart a WAL that the read needs.
 
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, Weak};
 
 use rusqlite::{Connection, Result};
 use tracing::warn;
@@ -21,10 +21,10 @@ pub(super) struct Suspensions {
     state: Arc<Mutex<State>>,
 }
 
-/// Lasts until it is dropped or [lifted](Suspensions::lift).
+/// Lasts until it is dropped or [lifted](Suspensions::lift), or until the database is closed.
 #[derive(Debug)]
 pub(super) struct Suspension {
-    state: Arc<Mutex<State>>,
+    state: Weak<Mutex<State>>,
     transaction: u64,
 }
 
@@ -62,7 +62,7 @@ impl Suspensions {
         state.reader.query_one(READ, [], |_| Ok(()))?;
         state.holders += 1;
         Ok(Suspension {
-            state: self.state.clone(),
+            state: Arc::downgrade(&self.state),
             transaction: state.transaction,
         })
     }
@@ -75,13 +75,17 @@ impl Suspensions {
 
 impl Suspension {
     pub(super) fn is_lifted(&self) -> bool {
-        lock(&self.state).transaction != self.transaction
+        let state = self.state.upgrade();
+        state.is_some_and(|state| lock(&state).transaction != self.transaction)
     }
 }
 
 impl Drop for Suspension {
     fn drop(&mut self) {
-        let mut state = lock(&self.state);
+        let Some(state) = self.state.upgrade() else {
+            return;
+        };
+        let mut state = lock(&state);
         if state.transaction == self.transaction {
             state.holders -= 1;
             if state.holders == 0 {
