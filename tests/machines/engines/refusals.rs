@@ -53,6 +53,29 @@ fn admission_control_rejects_only_a_first_attempt_for_good() {
     }
 }
 
+/// The network delivers each of three writes again when the leader has room for all. The first two were rejected, in either order.
+#[test]
+fn a_duplicate_of_a_rejected_write_is_not_applied() {
+    for order in [[0, 1], [1, 0]] {
+        let mut fleet = Fleet::new([version(0); 3]);
+        fleet.settle();
+        let from = NodeId::new(3);
+        let [admitted, rejected @ ..] =
+            [(); 3].map(|()| (write_long(&mut fleet), intercept(&mut fleet)));
+        for (request, packet) in order.map(|place| &rejected[place]) {
+            fleet.call(1, |it, now_ms| {
+                it.receive_with(&mut Rejects(Rejection::Full), from, packet, now_ms);
+            });
+            assert_eq!(fleet.answer(3, *request), Err(Error::Full));
+        }
+        for (_, packet) in rejected.iter().chain([&admitted]) {
+            fleet.call(1, |it, now_ms| it.receive(from, packet, now_ms));
+        }
+        assert!(fleet.answer(3, admitted.0).is_ok());
+        assert_eq!(fleet.settle().len(), 1);
+    }
+}
+
 /// Takes the next attempt of a long write off the network.
 fn intercept(fleet: &mut Fleet) -> Vec<u8> {
     loop {

@@ -55,7 +55,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                 first_unacked,
                 command,
             } => {
-                if let Err(error) = self.check_command(command) {
+                let earlier = || self.rejected_writes.find(session, seq);
+                if let Some(error) = self.check_command(command).err().or_else(earlier) {
                     return self.send(from, &refusal(session, seq, error));
                 }
                 LeaderRequest::Write {
@@ -71,6 +72,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let date = self.date(time_ms);
         let (replica, state) = self.driver.parts();
         if let Some(write) = admission::check(admission, (replica, state), &request, time_ms) {
+            self.rejected_writes.insert(from, write);
             return self.send(from, &refusal(write.session, write.seq, write.error));
         }
         self.leader_state
