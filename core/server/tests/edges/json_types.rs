@@ -113,9 +113,17 @@ fn snapshots(data_dir: &Path) -> Vec<String> {
     names.filter(|it| it.starts_with("snapshot-")).collect()
 }
 
-/// Writes more than the threshold of a snapshot.
+/// Writes more than the threshold of the first snapshot.
 async fn fill<T: Item>(node: &Service<List<T>>, command: fn(String) -> Command) {
-    for _ in 0..22 {
+    write_megabytes(node, command, 22).await;
+}
+
+async fn write_megabytes<T: Item>(
+    node: &Service<List<T>>,
+    command: fn(String) -> Command,
+    count: usize,
+) {
+    for _ in 0..count {
         node.write(command("x".repeat(MEGABYTE))).await.unwrap();
     }
 }
@@ -131,7 +139,8 @@ async fn loses_nothing<T: Item>(is_large: bool, cause: &str) {
 
     cluster[1].write(Command::Add).await.unwrap();
     if is_large {
-        fill(&cluster[1], Command::Drop).await;
+        // The next snapshot waits for the size of the state, and up to a quarter more.
+        write_megabytes(&cluster[1], Command::Drop, 28).await;
     }
     let fact = until_some("the node reports it", async || problem(&cluster[1])).await;
     assert!(fact.contains(cause), "{fact}");
