@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 use crate::servers::{Connection, Servers};
 
 /// Each client overwrites this many keys in turn.
-const KEYS: usize = 100;
+pub(crate) const KEYS: usize = 100;
 
 /// The same work for each client.
 #[derive(Debug, Clone, Copy)]
@@ -43,6 +43,8 @@ pub(crate) struct Measured {
     pub(crate) p99_ms: f64,
     /// The processor time of all nodes for one request.
     pub(crate) cpu_ms: f64,
+    /// The most memory that a node has had, also during the warm-up.
+    pub(crate) peak_megabytes: f64,
 }
 
 impl Measured {
@@ -56,6 +58,7 @@ impl Measured {
             p50_ms: at(50),
             p99_ms: at(99),
             cpu_ms: cpu_seconds * 1e3 / count,
+            peak_megabytes: f64::NAN,
         }
     }
 }
@@ -113,11 +116,11 @@ pub(crate) async fn measure(servers: &Servers, work: Work, seconds: f64) -> Resu
     for client in clients.collect::<Vec<_>>() {
         times.extend(client.await??);
     }
-    Ok(Measured::new(
-        times,
-        begun.elapsed(),
-        servers.cpu_seconds() - cpu,
-    ))
+    let measured = Measured::new(times, begun.elapsed(), servers.cpu_seconds() - cpu);
+    Ok(Measured {
+        peak_megabytes: servers.peak_megabytes(),
+        ..measured
+    })
 }
 
 /// Sends requests until the end, at least one. Returns how long each took.
@@ -136,7 +139,7 @@ async fn run(mut to: Connection, client: usize, work: Work, end: Instant) -> Res
     }
 }
 
-fn key(client: usize, number: usize) -> String {
+pub(crate) fn key(client: usize, number: usize) -> String {
     format!("{client}-{number}")
 }
 

@@ -4,6 +4,7 @@ mod etcd;
 mod floor;
 mod load;
 mod locks;
+mod restart;
 mod servers;
 mod watch;
 
@@ -86,7 +87,7 @@ impl Program {
 
     async fn measure(&self, work: Work, options: &Options) -> Result<Measured> {
         let directory = options.new_directory()?;
-        let servers = Servers::start(self.kind, &self.file, directory.path()).await?;
+        let mut servers = Servers::start(self.kind, &self.file, directory.path()).await?;
         let measured = load::measure(&servers, work, options.seconds).await;
         servers.stop().await.and(measured)
     }
@@ -113,13 +114,16 @@ async fn main() -> Result<()> {
         }
     }
     println!(
-        "| | clients | server | per second | to etcd | to the last build | p50 ms | to the floor | p99 ms | CPU ms each |"
+        "| | clients | server | per second | to etcd | to the last build | p50 ms | to the floor | p99 ms | CPU ms each | peak MB |"
     );
-    println!("|---|---:|---|---:|---:|---:|---:|---:|---:|---:|");
+    println!("|---|---:|---|---:|---:|---:|---:|---:|---:|---:|---:|");
     for work in works(&options) {
         compare(&all, work, &options).await?;
     }
     watch::print_table(options.new_directory()?.path()).await?;
+    if let Some(program) = options.raftbare.first() {
+        restart::print_table(program, options.new_directory()?.path(), options.rounds).await?;
+    }
     Ok(())
 }
 
@@ -165,13 +169,14 @@ async fn compare(all: &[Program], work: Work, options: &Options) -> Result<()> {
         };
         let speed = ratio(0, |it| it.per_second);
         let row = format!(
-            "{:.0} | {speed:.2} | {:.2} | {:.3} | {:.2} | {:.2} | {:.3}",
+            "{:.0} | {speed:.2} | {:.2} | {:.3} | {:.2} | {:.2} | {:.4} | {:.0}",
             of(|it| it.per_second),
             last_build(all, place).map_or(f64::NAN, |last| ratio(last, |it| it.per_second)),
             of(|it| it.p50_ms),
             ratio(all.len(), |it| it.p50_ms),
             of(|it| it.p99_ms),
             of(|it| it.cpu_ms),
+            of(|it| it.peak_megabytes),
         );
         println!(
             "| {} | {} | {name} | {} |",

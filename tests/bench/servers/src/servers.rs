@@ -38,6 +38,7 @@ impl Kind {
 pub(crate) struct Servers {
     kind: Kind,
     addresses: Vec<String>,
+    commands: Vec<Command>,
     children: Vec<Child>,
 }
 
@@ -50,7 +51,7 @@ impl Servers {
             .map(|port| format!("127.0.0.1:{port}"))
             .collect();
         let (addresses, for_nodes) = ports.split_at(3);
-        let mut children = Vec::new();
+        let mut commands = Vec::new();
         for node in 0..3 {
             let directory = directory.join(format!("{}", node + 1));
             let mut command = Command::new(program);
@@ -65,27 +66,37 @@ impl Servers {
                 .current_dir(directory)
                 .stdin(Stdio::piped())
                 .stdout(Stdio::null())
-                .stderr(log);
-            let child = command.kill_on_drop(true).spawn();
-            children.push(child.with_context(|| program.display().to_string())?);
+                .stderr(log)
+                .kill_on_drop(true);
+            commands.push(command);
         }
-        let servers = Self {
+        let mut servers = Self {
             kind,
             addresses: match kind {
                 Kind::Locks => locks::ADDRESSES.map(str::to_owned).into(),
                 _ => addresses.to_vec(),
             },
-            children,
+            commands,
+            children: Vec::new(),
         };
-        servers.leader().await?;
+        let started = servers.spawn().await;
+        started.with_context(|| program.display().to_string())?;
         // A new cluster first lists its members.
         sleep(Duration::from_millis(500)).await;
         Ok(servers)
     }
 
+    /// Starts the processes, and waits for their leader.
+    pub(crate) async fn spawn(&mut self) -> Result<()> {
+        for command in &mut self.commands {
+            self.children.push(command.spawn()?);
+        }
+        self.leader().await.map(drop)
+    }
+
     /// Kills the nodes, and waits until their ports are free.
-    pub(crate) async fn stop(mut self) -> Result<()> {
-        for child in &mut self.children {
+    pub(crate) async fn stop(&mut self) -> Result<()> {
+        for mut child in self.children.drain(..) {
             child.kill().await?;
         }
         Ok(())
@@ -127,6 +138,12 @@ impl Servers {
     pub(crate) fn cpu_seconds(&self) -> f64 {
         let ids = self.children.iter().filter_map(Child::id);
         ids.map(|id| cpu_seconds(id).unwrap_or(f64::NAN)).sum()
+    }
+
+    /// Returns the most resident memory that a node has had, on Linux.
+    pub(crate) fn peak_megabytes(&self) -> f64 {
+        let ids = self.children.iter().filter_map(Child::id);
+        ids.filter_map(peak_megabytes).fold(f64::NAN, f64::max)
     }
 }
 
@@ -192,6 +209,12 @@ fn cpu_seconds(process: u32) -> Option<f64> {
     let times = fields.split(' ').skip(11).take(2);
     let ticks = times.map(|it| it.parse::<f64>().ok());
     Some(ticks.sum::<Option<f64>>()? / 100.0)
+}
+
+fn peak_megabytes(process: u32) -> Option<f64> {
+    let text = fs::read_to_string(format!("/proc/{process}/status")).ok()?;
+    let kibibytes = text.split_once("VmHWM:")?.1.split_whitespace().next()?;
+    Some(kibibytes.parse::<f64>().ok()? * 1_024.0 / 1e6)
 }
 
 /// The connection of a client.
