@@ -23,6 +23,18 @@ const KINDS = {
     site.start({ id: 1, firstNodes: [1], machine, store: site.disk(1).store(), transport: new Relay().transport(1) }),
 };
 
+scenario("a write does not measure the old parts of a state again, although only its root is frozen", async (site) => {
+  let reads = 0;
+  const counted = () => Object.defineProperty({}, "id", { enumerable: true, get: () => (reads += 1) && 1 });
+  const apply = ({ items }, isCounted) => Object.freeze({ items: [...items, isCounted ? counted() : {}] });
+  // A standalone service would read the whole state to store it.
+  const service = await site.server({ initial: { items: ["x".repeat(1_000_000)] }, apply });
+  for (const isCounted of [true, false, false]) await service.write(isCounted);
+  const before = reads;
+  for (let left = 20; left > 0; left -= 1) await service.write(false);
+  assert.ok(reads - before < 20, `${reads - before} reads`);
+});
+
 for (const [kind, start] of Object.entries(KINDS)) {
   describe(kind, () => {
     scenario("refuses a command that is nested too deeply", async (site) => {

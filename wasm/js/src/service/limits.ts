@@ -21,7 +21,7 @@ interface Level {
   length: number;
 }
 
-/** A frozen part is measured once. A `WeakMap` in V8 becomes very slow beyond two million keys, so small parts are forgotten. */
+/** An immutable part is measured once. A `WeakMap` in V8 becomes very slow beyond two million keys, so small parts are forgotten. */
 const largeParts = new WeakMap<object, Extent>();
 let smallParts = { extents: new WeakMap<object, Extent>(), count: 0 };
 const [LARGE_LENGTH, MAX_SMALL_PARTS] = [1_024, 1_000_000];
@@ -48,8 +48,12 @@ function add(level: Level, part: Extent): void {
   level.length += part.length + 1;
 }
 
-/** Measures a JSON value. It can be deeper than the call stack, so this function must not be recursive. */
-export function measure(value: unknown): Extent {
+/**
+ * Measures a JSON value. It can be deeper than the call stack, so this function must not be recursive.
+ *
+ * With `isImmutable`, no part changes later, although the application may have frozen only the outermost.
+ */
+export function measure(value: unknown, isImmutable = false): Extent {
   const path = [levelOf([value])];
   for (let level = path[0]!; path.length < ENDLESS; level = path.at(-1)!) {
     if (level.next < level.parts.length) {
@@ -65,7 +69,7 @@ export function measure(value: unknown): Extent {
     }
     const { object, depth, length } = path.pop()!;
     if (path.length === 0) return { depth: depth - 1, length };
-    if (Object.isFrozen(object)) remember(object, { depth, length });
+    if (isImmutable || Object.isFrozen(object)) remember(object, { depth, length });
     add(path.at(-1)!, level);
   }
   return { depth: Infinity, length: Infinity };
