@@ -151,7 +151,8 @@ mod platform {
     }
 
     fn unsupported() -> io::Error {
-        let text = "the admin socket needs Unix: enable remote administration, and use --node";
+        let text = "the admin socket needs Unix: if the server has TLS, enable remote administration, and use --node. \
+                    Otherwise, take a backup by copying the data directory of a stopped node";
         io::Error::new(io::ErrorKind::Unsupported, text)
     }
 }

@@ -114,7 +114,8 @@ pub(super) fn program(subcommand: &str) -> Vec<String> {
 }
 
 async fn connect_to_socket(path: &Path) -> Outcome<Stream> {
-    let sockets = match path.is_dir() {
+    // Without Unix, the attempt to connect says what to do instead.
+    let sockets = match cfg!(unix) && path.is_dir() {
         true => sockets_in(path).map_err(|error| explain(path, &error))?,
         false => vec![path.to_owned()],
     };
