@@ -47,19 +47,26 @@ pub(crate) fn replace_with(
     data_dir::sync(parent)
 }
 
-/// Renames a file or a directory. Windows refuses that while another process, such as a virus scanner, has the file or one
-/// in the directory open. So this retries for two seconds.
+/// Renames a file or a directory.
 pub(crate) fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
-    let (from, to) = (from.as_ref(), to.as_ref());
+    retry_while_open(|| fs::rename(&from, &to))
+}
+
+/// Runs a rename or a removal. Windows refuses both while the file, or one in the directory, is open, as it briefly is for a
+/// virus scanner or for an aborted copy of the database. So this retries for two seconds.
+pub(crate) fn retry_while_open(change: impl Fn() -> io::Result<()>) -> io::Result<()> {
+    const ERROR_ACCESS_DENIED: i32 = 5;
+    const ERROR_SHARING_VIOLATION: i32 = 32;
     for _ in 0..200 {
-        match fs::rename(from, to) {
-            Err(error) if cfg!(windows) && error.kind() == io::ErrorKind::PermissionDenied => {
+        let result = change();
+        match result.as_ref().err().and_then(io::Error::raw_os_error) {
+            Some(ERROR_ACCESS_DENIED | ERROR_SHARING_VIOLATION) if cfg!(windows) => {
                 thread::sleep(Duration::from_millis(10));
             }
-            result => return result,
+            _ => return result,
         }
     }
-    fs::rename(from, to)
+    change()
 }
 
 /// Adds the remedy if the file system cannot sync a file. A network share refuses the `F_FULLFSYNC` of macOS.

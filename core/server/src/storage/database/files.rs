@@ -337,7 +337,7 @@ pub(crate) fn remove(path: &Path) -> io::Result<()> {
     for path in SUFFIXES.map(|it| with_suffix(path, it)) {
         // The blocks are freed on the last close, which can be slow. Keep the file open to close it on another thread.
         let open = File::open(&path).ok().filter(|_| cfg!(unix));
-        match fs::remove_file(path) {
+        match atomic_file::retry_while_open(|| fs::remove_file(&path)) {
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
             _ => open.into_iter().for_each(data_dir::close_later),
         }
@@ -381,6 +381,21 @@ fn set_write_version(path: &Path, version: u8) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[cfg(windows)]
+    #[test]
+    fn a_removal_waits_for_a_connection_that_is_about_to_close() -> Result<()> {
+        let dir = tempfile::tempdir()?;
+        let files = Files::of(dir.path());
+        let connection = files.open()?;
+        std::thread::spawn(move || {
+            std::thread::sleep(std::time::Duration::from_millis(200));
+            drop(connection);
+        });
+        remove(&files.database())?;
+        assert!(!files.exist()?);
+        Ok(())
+    }
 
     #[test]
     fn checkpoints_flush_the_cache_of_the_drive() -> Result<()> {

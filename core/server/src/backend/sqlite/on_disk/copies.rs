@@ -1,9 +1,6 @@
 //! Decides when a node needs a copy of the database and from whom, and installs that copy.
 
-use std::sync::Arc;
 use std::task::Poll;
-use std::thread;
-use std::time::Duration;
 
 use raftbare::NodeId;
 use raftbare_service::engine::ConsistencyCheck;
@@ -177,14 +174,8 @@ impl<D: Database> SqliteBackend<D> {
         let _work = LongWork::begin();
         self.donor.end_feeds();
         open::take_writer(engine);
-        if let Some(open) = self.open.take() {
-            let wal = Arc::downgrade(&open.wal);
-            self.pending_reads.extend(open.close());
-            // A copy for a backup or a peer holds the files until it has read its current chunk.
-            while wal.strong_count() > 0 {
-                thread::sleep(Duration::from_millis(1));
-            }
-        }
+        self.pending_reads
+            .extend(self.open.take().into_iter().flat_map(OpenDatabase::close));
         self.files.replace()?;
         self.open = Some(OpenDatabase::start(
             &self.files,
