@@ -120,9 +120,8 @@ impl<M: StateMachine + Send> Hosts<M> {
         until("the port is closed", || ports::is_free(self.port(host))).await;
         let lock = self.path(host).join("store/lock");
         let is_closed = || {
-            // Wine locks only a file that is open for writing.
-            let file = fs::File::options().write(true).open(&lock);
-            file.map_or(true, |it| it.try_lock().is_ok() && it.unlock().is_ok())
+            // Under Wine, `unlock` reports an error although it works.
+            fs::File::open(&lock).map_or(true, |it| it.try_lock().map(|()| it.unlock()).is_ok())
         };
         until("the store is closed", is_closed).await;
     }
