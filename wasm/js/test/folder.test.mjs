@@ -32,21 +32,29 @@ test("changes whose fsync has failed are written again at the next start", async
   await store.close();
 });
 
-test("a smaller write can follow one that has filled the disk", async (t) => {
-  const store = folder(newPath());
-  await store.open();
-  await store.write(row(1));
-  const writeHalf = async function (bytes) {
-    await this.write(bytes.subarray(0, bytes.length / 2));
-    throw errorOf("ENOSPC");
-  };
-  t.mock.method(fileHandles, "writeFile", writeHalf, { times: 1 });
-  await assert.rejects(store.write(new Map([[2, new Uint8Array(1_000).fill(2)]])), { code: "ENOSPC" });
-  await store.write(row(3));
-  await store.close();
-  assert.deepEqual(await store.open(), new Map([...row(1), ...row(3)]));
-  await store.close();
-});
+for (const isCompacted of [false, true]) {
+  test(`a smaller write can follow one that has filled the disk${isCompacted ? ", after a compaction" : ""}`, async (t) => {
+    const path = newPath();
+    const store = folder(path);
+    await store.open();
+    if (isCompacted) {
+      writeFileSync(join(path, "rows.new"), "the rest of an interrupted compaction");
+      await store.write(new Map([[1, new Uint8Array(2_000_000)]]));
+    }
+    await store.write(row(1));
+    assert.ok(statSync(join(path, "rows")).size < 1_000);
+    const writeHalf = async function (bytes) {
+      await this.write(bytes.subarray(0, bytes.length / 2));
+      throw errorOf("ENOSPC");
+    };
+    t.mock.method(fileHandles, "writeFile", writeHalf, { times: 1 });
+    await assert.rejects(store.write(new Map([[2, new Uint8Array(1_000).fill(2)]])), { code: "ENOSPC" });
+    await store.write(row(3));
+    await store.close();
+    assert.deepEqual(await store.open(), new Map([...row(1), ...row(3)]));
+    await store.close();
+  });
+}
 
 if (process.platform !== "win32") {
   test("a new folder is private, and its name is synced if the file system can do that", async (t) => {
