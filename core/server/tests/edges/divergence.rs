@@ -63,6 +63,11 @@ async fn a_quarantined_node_only_votes_until_its_resync() {
         Err(Error::Excluded(_))
     ));
     cluster[1].backup(cluster.path("backup")).await.unwrap();
+    let good = cluster.path("good");
+    fs::write(&good, "good").unwrap();
+    let error = cluster[1].backup(&good).await.unwrap_err().to_string();
+    assert!(error.contains("does not replace the backup"), "{error}");
+    assert_eq!(fs::read(good).unwrap(), b"good");
     assert!(cluster[1].monitor().ready().await.is_err());
     assert_eq!(cluster.client([1, 2]).await.write(push(2)).await, Ok(2));
 
