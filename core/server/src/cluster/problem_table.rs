@@ -177,7 +177,8 @@ table! {
              the mistake can be in the other node's list";
         define(BOOTSTRAP_FORBIDDEN) => at_node(MountVolume),
             "finds no data at any listed peer, and waits. To create a new cluster, run `raftbare-ctl init` at the first peer in \
-             sorted order. If the cluster has existed before, its volumes are missing";
+             sorted order. Without an admin socket, as on Windows, start all nodes once with `--allow-bootstrap true` instead. \
+             If the cluster has existed before, its volumes are missing";
         define(CLAIMED) => at_node(MountVolume),
             "has no data, but an unlisted node of an existing cluster expects a member at its address. It joins only listed peers, \
              and bootstraps no new cluster while the unlisted node runs. Its log has that node's address";

@@ -15,6 +15,7 @@ use crate::{FaultTolerance, Finding};
 /// How long the result must hold. A failure just before the command takes less to show.
 const HOLD: Duration = Duration::from_secs(3);
 const POLL_PAUSE: Duration = Duration::from_millis(200);
+const QUARANTINED: &str = "this node is in quarantine: before you restart it, as for a rollback, run `wait` at another node";
 /// The problems after which an operator will not want to install the same binary on further nodes.
 const FAULTY_BINARY: [Kind; 5] = [
     Kind::StateUnreadable,
@@ -120,6 +121,9 @@ impl Wait {
         let (mut tolerance, problems) = (fault_tolerance(Some(&report)), findings(&report));
         let mut causes = tls_facts(&problems);
         causes.extend(halt(&problems).map(|problem| problem.fact.clone()));
+        if (problems.iter()).any(|problem| problem.known_kind() == Kind::Quarantined) {
+            causes.push(QUARANTINED.into());
+        }
         if tolerance.survives_any_loss() && report.state != State::Ok {
             tolerance = FaultTolerance::unknown(match causes.is_empty() {
                 true => "this node does not serve yet",
