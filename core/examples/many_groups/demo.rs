@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use raftbare::NodeId;
-use raftbare::replica::Start;
 
 use super::group::Frame;
 use super::journal::{GroupId, Journal};
@@ -23,7 +22,7 @@ impl Hosts {
         let mut disks = BTreeMap::<NodeId, Disk>::new();
         let cluster = Cluster::new(seed, |id| {
             let journal = Journal::open(disks.entry(id).or_default().boot()?)?;
-            Host::open(id, &VOTERS, groups, journal, Start::First)
+            Host::open(id, &VOTERS, groups, journal, 0)
         })?;
         Ok(Self {
             cluster,
@@ -35,7 +34,7 @@ impl Hosts {
     /// Starts a host from what it has synced, whether or not it is running.
     pub(super) fn restart(&mut self, id: NodeId) -> Result<()> {
         let journal = Journal::open(self.disks.entry(id).or_default().boot()?)?;
-        let host = Host::open(id, &VOTERS, self.groups, journal, Start::Later)?;
+        let host = Host::open(id, &VOTERS, self.groups, journal, self.groups)?;
         self.cluster.nodes.insert(id, host);
         Ok(())
     }

@@ -30,16 +30,21 @@ pub(crate) struct Host {
 }
 
 impl Host {
-    /// Starts or restarts a host with the groups `0..count`, whose voters are the `hosts`. If you add groups later, only those have a
-    /// first start.
+    /// Starts or restarts a host with the groups `0..count`, whose voters are the `hosts`.
+    ///
+    /// The operator says how many of the groups this host has `started` before: 0 for a new host, and fewer than `count` to add groups.
     pub(crate) fn open(
         id: NodeId,
         hosts: &[NodeId],
         count: usize,
         journal: Journal,
-        start: Start,
+        started: usize,
     ) -> Result<Self> {
-        let groups = (0..count).map(|group| Group::open(group, id, hosts, &journal, start));
+        let start = |group| match group < started {
+            true => Start::Later,
+            false => Start::First,
+        };
+        let groups = (0..count).map(|group| Group::open(group, id, hosts, &journal, start(group)));
         Ok(Self {
             groups: groups.collect::<Result<_>>()?,
             awake: (0..count).collect(),

@@ -2,6 +2,8 @@
 
 use super::demo::{self, Hosts, write};
 use super::group::Group;
+use super::journal::Journal;
+use super::recipe::Host;
 use crate::simulation::Result;
 use crate::simulation::cluster::{Cluster, Faults, VOTERS};
 use crate::simulation::disk::ignore_power_failure;
@@ -57,6 +59,20 @@ fn groups_recover_from_a_restart_that_no_failure_detector_sees() -> Result<()> {
         hosts.restart(id)?;
         hosts.settle()?;
     }
+    Ok(())
+}
+
+#[test]
+fn a_host_restarts_with_more_groups_only_if_it_is_told_that_they_are_new() -> Result<()> {
+    let mut hosts = Hosts::start(0, 2)?;
+    hosts.settle()?;
+    let mut open = |started| {
+        let journal = Journal::open(hosts.disks.entry(VOTERS[0]).or_default().boot()?)?;
+        Host::open(VOTERS[0], &VOTERS, 3, journal, started)
+    };
+    assert!(open(3).is_err());
+    assert!(open(1).is_err());
+    assert_eq!(open(2)?.groups.len(), 3);
     Ok(())
 }
 
