@@ -84,7 +84,6 @@ impl<M, P: Payload> Proposal<'_, M, P> {
 }
 
 /// A write that admission control has rejected.
-#[derive(Debug, Clone, Copy)]
 pub(super) struct Rejected {
     pub(super) session: u64,
     pub(super) seq: u64,

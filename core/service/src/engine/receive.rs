@@ -72,7 +72,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         let date = self.date(time_ms);
         let (replica, state) = self.driver.parts();
         if let Some(write) = admission::check(admission, (replica, state), &request, time_ms) {
-            self.rejected_writes.insert(from, write);
+            self.rejected_writes.insert(from, &write);
             return self.send(from, &refusal(write.session, write.seq, write.error));
         }
         self.leader_state

@@ -16,44 +16,52 @@ use super::error::Error;
 #[derive(Debug, Default)]
 pub(super) struct RejectedWrites(Vec<Window>);
 
-/// A sliding window over 32 sequence numbers of one node's session.
+/// A sliding window over 32 sequence numbers of one node's session. Their low 32 bits suffice, and take less flash.
 #[derive(Debug)]
 struct Window {
     from: NodeId,
-    /// The rejected write with the highest sequence number.
-    newest: Rejected,
-    /// Bit `n` is set if the write `newest.seq - n` was rejected.
+    session: u64,
+    /// The highest sequence number that was rejected.
+    newest: u32,
+    /// Bit `n` is set if the write `newest - n` was rejected.
     bits: u32,
+    /// The error of the last rejection.
+    error: Error,
+}
+
+impl Window {
+    /// Returns the bit of a write, or 0 if the write is outside the window.
+    fn bit(&self, seq: u32) -> u32 {
+        1_u32.unbounded_shl(self.newest.wrapping_sub(seq))
+    }
 }
 
 impl RejectedWrites {
     /// Returns the error for a write that was rejected before.
     pub(super) fn find(&self, session: u64, seq: u64) -> Option<Error> {
-        let window = self.0.iter().find(|it| it.newest.session == session)?;
-        let age = window.newest.seq.checked_sub(seq)?;
-        (window.bits & shifted(1, age) != 0).then_some(window.newest.error)
+        let window = self.0.iter().find(|it| it.session == session)?;
+        (window.bits & window.bit(seq as u32) != 0).then_some(window.error)
     }
 
-    pub(super) fn insert(&mut self, from: NodeId, write: Rejected) {
-        let first = Window {
+    pub(super) fn insert(&mut self, from: NodeId, write: &Rejected) {
+        let seq = write.seq as u32;
+        let mut window = Window {
             from,
-            newest: write,
-            bits: 1,
+            session: write.session,
+            newest: seq,
+            bits: 0,
+            error: write.error,
         };
-        match self.0.iter_mut().find(|it| it.from == from) {
-            None => self.0.push(first),
-            // The node has restarted.
-            Some(window) if window.newest.session != write.session => *window = first,
-            Some(window) if window.newest.seq < write.seq => {
-                window.bits = shifted(window.bits, write.seq - window.newest.seq) | 1;
-                window.newest = write;
-            }
-            Some(window) => window.bits |= shifted(1, window.newest.seq - write.seq),
+        let Some(old) = self.0.iter_mut().find(|it| it.from == from) else {
+            window.bits = 1;
+            return self.0.push(window);
+        };
+        // A node has a new session after each restart.
+        if old.session == window.session {
+            window.newest = seq.max(old.newest);
+            window.bits = old.bits.unbounded_shl(window.newest - old.newest);
         }
+        window.bits |= window.bit(seq);
+        *old = window;
     }
-}
-
-/// Shifts left, and drops the bits that leave the window.
-fn shifted(bits: u32, places: u64) -> u32 {
-    bits.unbounded_shl(places.min(u32::BITS.into()) as u32)
 }
