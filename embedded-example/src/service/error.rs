@@ -29,7 +29,7 @@ pub(super) fn advise_erase(f: &mut fmt::Formatter<'_>) -> fmt::Result {
 fn advise_previous_firmware(f: &mut fmt::Formatter<'_>) -> fmt::Result {
     f.write_str(
         ", which would change the data: install the previous firmware. Append new variants, and raise `VERSION` for new \
-         rules. Only if old commands may get new results, call `accept_changed_data()`, or erase all boards",
+         rules. Only if old commands may get new results, call `accept_changed_data()`",
     )
 }
 
