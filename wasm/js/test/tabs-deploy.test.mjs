@@ -4,7 +4,7 @@ import { describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { TIMEOUT, needs } from "./browser.mjs";
 import { Browser, bundle, freeze, hide, isHost, read, show, write } from "./tabs.mjs";
-import { until } from "./tools.mjs";
+import { manual, until } from "./tools.mjs";
 
 /** Opens a tab with the machine that `create` returns. As with Immer, the source of `apply` is always the same. */
 async function deploy(browser, create, prepare = () => {}) {
@@ -78,6 +78,24 @@ describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
     assert.deepEqual(await write(fresh, { remove: "eggs" }), ["rice"]);
     await fresh.close();
     assert.deepEqual(await write(old, { add: "tea" }), ["rice", "tea"]);
+  });
+
+  test("a page takes the replay once the manual's code has deleted its record", async (t) => {
+    const [deletion] = manual("reference/formats.md").match(/const opening = [^`]+/);
+    const tab = await (await Browser.open(t)).blankTab();
+    await tab.evaluate(`(async () => { ${deletion} })()`); // A page without data stays able to start.
+    await tab.evaluate(() => start().then(() => list.stop()));
+    const startMember = async (isUpperCase) => {
+      const apply = (items, text) => [...items, isUpperCase ? text.toUpperCase() : text];
+      globalThis.list = await Service.start({ name: "list", machine: { initial: [], apply }, transport: messagePort({}) });
+    };
+    await tab.evaluate(startMember, false);
+    await write(tab, "milk");
+    await tab.evaluate(() => list.stop());
+    assert.match(await tab.evaluate(recordedState), /milk/);
+    await tab.evaluate(`(async () => { ${deletion} })()`);
+    await tab.evaluate(startMember, true);
+    assert.deepEqual(await read(tab), ["MILK"]);
   });
 
   test("a new tab takes over although the clock was set back, and its first attempt fails", async (t) => {

@@ -52,7 +52,8 @@ type Envelope<Command> = Message<Command> & {
 
 /**
  * Returns whether a message of this format lacks a field that the protocol requires. A cache can serve a page that sends
- * such messages at any time. As a host, that page could lose a write in a handover, or apply it and never confirm it.
+ * such messages at any time, as those of 0.1.7 and earlier do. As a host, that page could lose a write in a handover, or
+ * apply it and never confirm it.
  */
 function isIncomplete<Command>({ type, options, count }: Message<Command>): boolean {
   if (type === "hello" || type === "here") return options?.holdsWrites !== true;
