@@ -87,7 +87,11 @@ describe("deployments", { concurrency: 2, timeout: 6 * TIMEOUT }, () => {
     await tab.evaluate(() => start().then(() => list.stop()));
     const startMember = async (isUpperCase) => {
       const apply = (items, text) => [...items, isUpperCase ? text.toUpperCase() : text];
-      globalThis.list = await Service.start({ name: "list", machine: { initial: [], apply }, transport: messagePort({}) });
+      globalThis.list = await Service.start({
+        name: "list",
+        machine: { initial: [], apply },
+        transport: messagePort({}),
+      });
     };
     await tab.evaluate(startMember, false);
     await write(tab, "milk");
