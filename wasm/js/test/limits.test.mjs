@@ -25,7 +25,12 @@ const KINDS = {
 
 scenario("a write does not measure the old parts of a state again, although only its root is frozen", async (site) => {
   let reads = 0;
-  const counted = () => Object.defineProperty({}, "id", { enumerable: true, get: () => (reads += 1) && 1 });
+  const counted = () => ({
+    get id() {
+      reads += 1;
+      return 1;
+    },
+  });
   const apply = ({ items }, isCounted) => Object.freeze({ items: [...items, isCounted ? counted() : {}] });
   // A standalone service would read the whole state to store it.
   const service = await site.server({ initial: { items: ["x".repeat(1_000_000)] }, apply });
