@@ -5,16 +5,17 @@
 //!
 //! This record is in memory, and outlasts a change of the leader, because a duplicate has the address of the original.
 
-use alloc::vec::Vec;
+use alloc::boxed::Box;
 
 use raftbare::NodeId;
 
 use super::admission::Rejected;
 use super::error::Error;
 
-/// The latest rejected writes of each node that forwards writes.
+/// The latest rejected writes of each node that forwards writes. A linked list, because an empty one takes only one word of a
+/// board's heap.
 #[derive(Debug, Default)]
-pub(super) struct RejectedWrites(Vec<Window>);
+pub(super) struct RejectedWrites(Option<Box<Window>>);
 
 /// A sliding window over 32 sequence numbers of one node's session. Their low 32 bits suffice, and take less flash.
 #[derive(Debug)]
@@ -27,6 +28,7 @@ struct Window {
     bits: u32,
     /// The error of the last rejection.
     error: Error,
+    others: RejectedWrites,
 }
 
 impl Window {
@@ -39,29 +41,35 @@ impl Window {
 impl RejectedWrites {
     /// Returns the error for a write that was rejected before.
     pub(super) fn find(&self, session: u64, seq: u64) -> Option<Error> {
-        let window = self.0.iter().find(|it| it.session == session)?;
+        let window = self.0.as_ref()?;
+        if window.session != session {
+            return window.others.find(session, seq);
+        }
         (window.bits & window.bit(seq as u32) != 0).then_some(window.error)
     }
 
     pub(super) fn insert(&mut self, from: NodeId, write: &Rejected) {
         let seq = write.seq as u32;
-        let mut window = Window {
-            from,
-            session: write.session,
-            newest: seq,
-            bits: 0,
-            error: write.error,
-        };
-        let Some(old) = self.0.iter_mut().find(|it| it.from == from) else {
-            window.bits = 1;
-            return self.0.push(window);
-        };
-        // A node has a new session after each restart.
-        if old.session == window.session {
-            window.newest = seq.max(old.newest);
-            window.bits = old.bits.unbounded_shl(window.newest - old.newest);
+        let window = self.0.get_or_insert_with(|| {
+            Box::new(Window {
+                from,
+                session: write.session,
+                newest: seq,
+                bits: 0,
+                error: write.error,
+                others: Self(None),
+            })
+        });
+        if window.from != from {
+            return window.others.insert(from, write);
         }
-        window.bits |= window.bit(seq);
-        *old = window;
+        // A node has a new session after each restart.
+        if window.session != write.session {
+            (window.session, window.newest, window.bits) = (write.session, seq, 0);
+        }
+        let ahead = seq.saturating_sub(window.newest);
+        window.newest += ahead;
+        window.bits = window.bits.unbounded_shl(ahead) | window.bit(seq);
+        window.error = write.error;
     }
 }
