@@ -1,6 +1,6 @@
 // `folder` after power failures and failed syncs, and on machines with other users.
 import assert from "node:assert/strict";
-import { fstatSync, mkdtempSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, fstatSync, mkdtempSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import test from "node:test";
@@ -55,6 +55,24 @@ for (const isCompacted of [false, true]) {
     await store.close();
   });
 }
+
+test("a compaction that fills the disk fails no write, and leaves no file", async (t) => {
+  const path = newPath();
+  const store = folder(path);
+  await store.open();
+  await store.write(new Map([[1, new Uint8Array(2_000_000)]]));
+  const { mock } = t.mock.method(fileHandles, "writeFile");
+  mock.mockImplementationOnce(() => Promise.reject(errorOf("ENOSPC")), 1);
+  await store.write(row(1));
+  assert.deepEqual([mock.callCount(), existsSync(join(path, "rows.new"))], [2, false]);
+  await store.write(row(2));
+  assert.ok(statSync(join(path, "rows")).size < 1_000);
+  await store.close();
+  writeFileSync(join(path, "rows.new"), "the rest of an interrupted compaction");
+  assert.deepEqual(await store.open(), new Map([...row(1), ...row(2)]));
+  assert.equal(existsSync(join(path, "rows.new")), false);
+  await store.close();
+});
 
 if (process.platform !== "win32") {
   test("a new folder is private, and its name is synced if the file system can do that", async (t) => {
