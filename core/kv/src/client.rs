@@ -281,8 +281,8 @@ pub async fn status(address: &str) -> io::Result<Status> {
     Ok(inspect(address).await?.0)
 }
 
-/// As [`status`], with the node's identities, unless it runs a release before 0.1.4.
-pub(crate) async fn inspect(address: &str) -> io::Result<(Status, Option<NodeIdentity>)> {
+/// As [`status`], with the node's identities.
+pub(crate) async fn inspect(address: &str) -> io::Result<(Status, NodeIdentity)> {
     let (status, info, _) = fetch_status(address).await?;
     Ok((status, info))
 }
@@ -304,23 +304,18 @@ pub async fn survey(
     address: &str,
 ) -> io::Result<(Status, Option<u64>, Findings, Option<FaultTolerance>)> {
     let (status, info, (findings, tolerance)) = fetch_status(address).await?;
-    Ok((
-        status,
-        info.and_then(|it| it.cluster_id),
-        findings,
-        tolerance,
-    ))
+    Ok((status, info.cluster_id, findings, tolerance))
 }
 
 /// Returns whether the node at `address` responds, and knows the ID of its cluster.
 pub async fn has_cluster_id(address: &str) -> bool {
-    matches!(inspect(address).await, Ok((_, Some(info))) if info.cluster_id.is_some())
+    matches!(inspect(address).await, Ok((_, info)) if info.cluster_id.is_some())
 }
 
-async fn fetch_status(address: &str) -> io::Result<(Status, Option<NodeIdentity>, Diagnostics)> {
+async fn fetch_status(address: &str) -> io::Result<(Status, NodeIdentity, Diagnostics)> {
     let mut stream = buffered(connect(address, &Hello::Client).await?);
     match round_trip(&mut stream, &Request::Status).await? {
-        (Answer::Status(status), info, findings) => Ok((*status, info, findings)),
+        (Answer::Status(status), Some(info), findings) => Ok((*status, info, findings)),
         (other, ..) => Err(io::Error::other(format!("unexpected response: {other:?}"))),
     }
 }

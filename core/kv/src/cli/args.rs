@@ -187,9 +187,6 @@ pub(crate) struct ServeArgs {
     /// The data directory
     #[arg(long, visible_alias = "data-dir", default_value = "raftbare-kv-data")]
     pub(super) dir: PathBuf,
-    /// Creates no cluster. A node without a store refuses this flag, and names `init`
-    #[arg(long, hide = true, value_parser = lists::ids, value_name = "ID,ID,...")]
-    pub(super) create_cluster: Vec<List<u64>>,
     /// A third voter for two servers: the serial device of a board, or the HOST:PORT of `witness`. Pass it to both
     /// servers, and leave it out of the `--peers` of `init`
     #[arg(long, value_parser = lists::witness, value_name = "ID=PLACE")]

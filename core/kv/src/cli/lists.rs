@@ -138,12 +138,7 @@ fn is_continued(option: &OsStr, list: &OsStr, next: &OsStr) -> bool {
         Some((option, _)) if option.starts_with("--") => option,
         _ => option,
     };
-    let is_rest = match option {
-        "--peers" => peers(next).is_ok(),
-        "--create-cluster" => ids(next).is_ok(),
-        _ => false,
-    };
-    is_rest && normalize(list).ends_with(',')
+    option == "--peers" && peers(next).is_ok() && normalize(list).ends_with(',')
 }
 
 #[cfg(test)]
@@ -230,8 +225,6 @@ mod tests {
                 "kv --peers 1=a:1,2=b:2,3=c:3 --id 1",
             ),
             ("kv --peers=1=a:1, 2=b:2", "kv --peers=1=a:1,2=b:2"),
-            ("kv --create-cluster 1, 2, 3", "kv --create-cluster 1,2,3"),
-            ("kv --create-cluster=1, 2", "kv --create-cluster=1,2"),
             // Other arguments stay what they are.
             ("kv get --peers 1=a:1, color", "kv get --peers 1=a:1, color"),
             (

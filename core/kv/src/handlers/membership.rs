@@ -18,8 +18,7 @@ use crate::protocol::{Answer, NodeIdentity, Status};
 #[derive(Debug)]
 struct Candidate {
     status: Status,
-    /// The node's identities. `None` if it runs a release before 0.1.4.
-    info: Option<NodeIdentity>,
+    info: NodeIdentity,
 }
 
 impl Candidate {
@@ -45,9 +44,9 @@ impl Candidate {
             )));
         }
         if let Some(known) = node.address(id).filter(|it| it != address)
-            && let Ok((duplicate, Some(other))) = inspect(&known).await
+            && let Ok((duplicate, other)) = inspect(&known).await
             && duplicate.id == id
-            && info.is_some_and(|it| it.incarnation != other.incarnation)
+            && info.incarnation != other.incarnation
         {
             return Err(Answer::Refused(format!(
                 "another node {id} is running at {known}: give the new one a data directory of its own, and a node ID that was never used"
@@ -67,12 +66,7 @@ impl Candidate {
     /// Returns the candidate's store ID, if it may join this cluster.
     fn check<M: StateMachine>(&self, inside: &Inside<'_, M>) -> Result<u64, Answer> {
         let (id, membership) = (self.status.id, inside.engine.replicated().membership());
-        let too_old = || {
-            Answer::Refused(format!(
-                "node {id} runs a version that cannot read the log of this cluster: update it"
-            ))
-        };
-        let info = self.info.ok_or_else(too_old)?;
+        let info = self.info;
         let is_listed = membership
             .get(id)
             .is_some_and(|it| it.store == info.store_id);

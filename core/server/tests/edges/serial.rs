@@ -45,7 +45,7 @@ async fn a_board_votes_through_noise_and_waits_for_a_port_that_is_in_use() {
     until("the wear is known", || witness().writes_left == Some(7)).await;
     assert_eq!(witness().address, ports[1].path);
 
-    // Like release 0.1.4, the board has reported no storage latency. The fault tolerance is unknown until it does.
+    // The board has reported no storage latency. The fault tolerance is unknown until it does.
     await_critical(&cluster, None, "witness 3 has not probed its storage").await;
     board.lock().unwrap().store_ms = Some(1);
     await_safe(&cluster).await;

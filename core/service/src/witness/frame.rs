@@ -120,7 +120,7 @@ impl Sealed {
         (is_complete && self.frame.checksum(store, server) == self.checksum).then_some(self.frame)
     }
 
-    /// Returns the [`store_ms`](super::Engine::store_ms) that follows a [`Card`]. Release 0.1.4 sends none.
+    /// Returns the [`store_ms`](super::Engine::store_ms) that follows a [`Card`], if the witness has measured it.
     #[must_use]
     pub fn store_ms(&self) -> Option<u64> {
         self.trailer(0)

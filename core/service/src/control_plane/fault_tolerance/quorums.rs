@@ -34,9 +34,7 @@ impl Evidence<'_> {
         if let Some(id) = unprobed
             && critical != self.critical(&[Storage::Healthy, Storage::Unknown])
         {
-            return FaultTolerance::unknown(format!(
-                "witness {id} has not probed its storage: upgrade it if it runs raftbare 0.1.4"
-            ));
+            return FaultTolerance::unknown(format!("witness {id} has not probed its storage yet"));
         }
         FaultTolerance {
             reasons: if critical.is_empty() {
