@@ -86,9 +86,13 @@ pub(crate) fn from_json<T: serde::de::DeserializeOwned>(json: &[u8]) -> serde_js
     let value = serde_ignored::deserialize(&mut from, |path| {
         // The path has a `?` for each `Option` and newtype on the way, which the caller has not written.
         unknown.get_or_insert_with(|| format!("unknown field `{path}`").replace("?.", ""));
-    })?;
-    from.end()?;
-    unknown.map_or(Ok(value), |text| Err(serde::de::Error::custom(text)))
+    });
+    match (value, unknown) {
+        (Ok(value), None) => from.end().map(|()| value),
+        // serde_ignored gives up at a map whose keys are floats. The fields after that map are not checked.
+        (Err(_), None) => serde_json::from_slice(json),
+        (_, Some(text)) => Err(serde::de::Error::custom(text)),
+    }
 }
 
 /// The [`EncodeState`] of `M`.
@@ -136,4 +140,30 @@ pub(crate) fn find<M: Queries>(
 /// The [`Find`] of a node that serves no queries.
 pub(crate) fn find_nothing(_: AnyState<'_>, _: Format, _: &[u8]) -> Result<Vec<u8>, String> {
     Err("the node answers no queries: add `.queries()` to its builder".to_owned())
+}
+
+#[cfg(all(test, any(feature = "http", feature = "web")))]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use serde::Deserialize;
+
+    use super::from_json;
+
+    #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+    #[serde(from = "f64")]
+    struct Price(u64);
+
+    impl From<f64> for Price {
+        fn from(price: f64) -> Self {
+            Self(price.to_bits())
+        }
+    }
+
+    #[test]
+    fn the_keys_of_a_map_can_be_floats() {
+        let offers: BTreeMap<Price, u8> = from_json(br#"{"1.5": 2}"#).unwrap();
+        assert_eq!(offers, [(1.5.into(), 2)].into());
+        assert!(from_json::<BTreeMap<Price, u8>>(br#"{"1.5": 2} 3"#).is_err());
+    }
 }
