@@ -99,15 +99,13 @@ pub(crate) struct Details {
     pub(crate) survey: Option<Survey>,
     /// The [`VERSION`](crate::StateMachine::VERSION) of the sender's binary. Only sent by and to clients.
     pub(crate) version: Option<u32>,
-    /// The sender's release of raftbare, so that a later release can refuse by number. Releases up to 0.1.12 send none,
-    /// which decodes as an empty string.
+    /// The sender's release of raftbare, so that a later release can refuse by number.
     #[serde(deserialize_with = "empty_if_missing")]
     pub(crate) release: String,
-    /// The encoded [types of the commands](crate::protocol::command_types). Only sent by clients, since release 0.1.13.
+    /// The encoded [types of the commands](crate::protocol::command_types). Only sent by clients.
     #[serde(deserialize_with = "empty_if_missing")]
     pub(crate) command_types: Vec<u8>,
     /// With [`Survey::Empty`]: whether `init` may bootstrap a cluster with this node, because no existing cluster claims it.
-    /// Only sent since release 0.1.13.
     #[serde(deserialize_with = "empty_if_missing")]
     pub(crate) accepts_init: bool,
 }
@@ -127,6 +125,7 @@ impl Default for Details {
     }
 }
 
+/// Rolling upgrade from 0.1.12: the details of that release end before the fields that use this.
 fn empty_if_missing<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(
     from: D,
 ) -> Result<T, D::Error> {

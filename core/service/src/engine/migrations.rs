@@ -19,8 +19,8 @@ use crate::state::entry::Entry;
 
 /// How often a node asks the servers whose hashes it needs.
 const POLL_MS: u64 = 1_000;
-/// Stands for "no checksum" in a report that follows hashes. If the hashes are lost, a leader with release 0.1.12
-/// would otherwise run the first steps of a new cluster before the upgrade.
+/// Stands for "no checksum" in a report that follows hashes. Rolling upgrade from 0.1.12: if the hashes are lost,
+/// a leader with that release would otherwise run the first steps of a new cluster before the upgrade.
 const FOLLOWS_HASHES: Checksum = Checksum { index: 0, value: 1 };
 
 /// The hash of one migration step.
@@ -234,7 +234,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             if report.finalized == 0 {
                 report.checksum = FOLLOWS_HASHES;
             }
-            // Release 0.1.12 reports a mismatch if the hashes are lost, and the report has a new version.
+            // Rolling upgrade from 0.1.12: that release reports a mismatch if the hashes are lost,
+            // and the report has a new version.
             if let (finalized @ 1.., None) = (self.finalized_version(), report.stall) {
                 report.version = report.version.min(finalized);
             }

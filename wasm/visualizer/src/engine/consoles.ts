@@ -24,7 +24,7 @@ function position(text: string): Position {
  * role, term and leader in response to `status`. The messages to other boards are not visible.
  */
 export class BoardConsole {
-  /** Whether the board is a service whose status lacks the term, as in 0.1.12. */
+  /** Rolling upgrade from 0.1.12: whether the board is a service whose status lacks the term. */
   lacksTerm = false;
   /** The term and the leader in the status that a service is printing. */
   #service: { readonly term: number; readonly leader: number | undefined } | undefined;

@@ -15,7 +15,7 @@ use crate::raw::RawMachine;
 
 const PERIOD_MS: u64 = 1_000;
 
-/// The order of the fields is a wire format. The digest for `checksum` follows as an `Option<u64>`, except from release 0.1.12.
+/// The order of the fields is a wire format. The digest for `checksum` follows as an `Option<u64>`.
 /// Later releases can append more.
 #[derive(Serialize, Deserialize)]
 struct Announcement {
@@ -92,7 +92,8 @@ impl ConsistencyCheck {
             return;
         };
         let digest = postcard::from_bytes::<Option<u64>>(rest).ok().flatten();
-        // Release 0.1.12 judges by checksums, which can differ between equal states.
+        // Rolling upgrade from 0.1.12: that release sends no digest, and judges by checksums,
+        // which can differ between equal states.
         let has_evidence = !(self.uses_digests && rest.is_empty());
         if !engine.replica().node().config().contains(from) {
             return;

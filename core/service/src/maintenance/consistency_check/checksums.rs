@@ -39,7 +39,7 @@ pub(super) struct Sample {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Hashes {
     pub(super) checksum: u32,
-    /// `None` until the announcement with the digest arrives. Release 0.1.12 sends none.
+    /// `None` until the announcement with the digest arrives.
     pub(super) digest: Option<u64>,
 }
 

@@ -20,7 +20,10 @@ export interface StateRecord {
   readonly state: Uint8Array;
 }
 
-/** With these fields, 0.1.12 takes the row for a discarded command, and can open the store of a service with a name. */
+/**
+ * Rolling upgrade from 0.1.12: after a rollback, that release takes a row with these fields for a discarded command,
+ * and can open the store of a service with a name.
+ */
 const DISCARDED_COMMAND = { id: "record", serial: 2, status: "discarded" };
 
 export function encodeRecord({ state, ...fields }: StateRecord): Uint8Array<ArrayBuffer> {

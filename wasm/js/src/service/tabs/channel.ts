@@ -21,7 +21,7 @@ export interface Here {
   /** The epoch in which the state was last deleted. */
   readonly deletedEpoch?: number | undefined;
   readonly options: OptionsSummary;
-  /** A guest of release 0.1.12 waits for `drained` only if this is set. */
+  /** Rolling upgrade from 0.1.12: a guest of that release waits for `drained` only if this is set. */
   readonly drains: true;
   readonly count?: Count | undefined;
 }

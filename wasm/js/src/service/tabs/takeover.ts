@@ -15,7 +15,7 @@ export interface OptionsSummary {
   readonly ticket: string | undefined;
   /** The address of the transport: empty if it is unknown, and `undefined` without a transport. */
   readonly address: string | undefined;
-  /** As a host, the tab stores a write without applying it. Other tabs, also those of 0.1.12, require this field. */
+  /** As a host, the tab stores a write without applying it. Other tabs require this field. */
   readonly holdsWrites: true;
 }
 
