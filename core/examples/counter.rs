@@ -77,6 +77,10 @@ fn run(id: u64, start: Start, socket: &UdpSocket, peers: &[SocketAddr; 3]) -> Re
         }
     }
     println!("node {id} counts {count}");
+    // The replica protects its data by itself, but an operator must learn why a node waits.
+    for problem in replica.problems() {
+        eprintln!("node {id}: {problem}");
+    }
     Ok(())
 }
 

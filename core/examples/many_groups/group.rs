@@ -2,7 +2,7 @@
 
 use std::mem;
 
-use raftbare::replica::{Batch, NewSnapshot, Output, Replica, ReplicaOptions, Start};
+use raftbare::replica::{Batch, NewSnapshot, Output, Problem, Replica, ReplicaOptions, Start};
 use raftbare::{Message, NodeId};
 
 use super::journal::{Command, GroupId, Journal, Write};
@@ -35,6 +35,8 @@ pub(crate) struct Group {
     pub(crate) has_sleep_order: bool,
     /// The next snapshot, taken or received. It is stored in one transaction with the batch that names it.
     staged: Vec<u8>,
+    /// Whether the operator was told that this replica has a last copy.
+    has_warned: bool,
 }
 
 impl Group {
@@ -68,6 +70,7 @@ impl Group {
             idle_heartbeats: 0,
             has_sleep_order: false,
             staged,
+            has_warned: false,
         })
     }
 
@@ -80,6 +83,12 @@ impl Group {
     }
 
     pub(crate) fn next_write(&mut self) -> Option<Write> {
+        // The replica keeps the last copy of a write by itself, but an operator must not replace its store.
+        let last_copy = Problem::LeaderLacksCommits;
+        if !self.has_warned && self.replica.problems().any(|it| it == last_copy) {
+            eprintln!("group {}: {last_copy}", self.id);
+            self.has_warned = true;
+        }
         let batch = self.replica.next_batch()?;
         if let Some(chunk) = batch.chunk() {
             self.staged.truncate(chunk.offset() as usize);

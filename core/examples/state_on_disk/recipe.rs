@@ -52,6 +52,8 @@ pub(crate) struct Server {
     /// The cost of the commands that were applied in about the last [`AVERAGED_TURNS`].
     recent_bytes: usize,
     deadline: u64,
+    /// Whether the operator was told that this node has a last copy.
+    has_warned: bool,
 }
 
 /// A copy in progress. `checkpoint` has the state at the position of `snapshot`, whatever is applied later.
@@ -103,12 +105,19 @@ impl Server {
             unsynced_bytes: 0,
             recent_bytes: 0,
             deadline: u64::MAX,
+            has_warned: false,
         })
     }
 
     /// Stores the batches, and executes their outputs. Afterwards, the state is exactly at [`Replica::state_index`], or a load
     /// has begun.
     fn execute(&mut self, io: &mut Io<Vec<u8>>) -> Result<()> {
+        // The replica keeps the last copy of a write by itself, but an operator must not replace its store.
+        let last_copy = Problem::LeaderLacksCommits;
+        if !self.has_warned && self.replica.problems().any(|it| it == last_copy) {
+            eprintln!("{last_copy}");
+            self.has_warned = true;
+        }
         while let Some(batch) = self.replica.next_batch() {
             if let Err(error) = self.log.save(&batch) {
                 self.replica.storage_failed(batch);
