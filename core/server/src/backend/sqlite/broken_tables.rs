@@ -8,8 +8,14 @@ use super::step_error::message_of;
 /// Returns a sentence for each table whose foreign keys or triggers name something that does not exist.
 pub(super) fn find(connection: &Connection) -> rusqlite::Result<Vec<String>> {
     let mut columns = connection.prepare("SELECT name FROM pragma_table_info(?)")?;
+    let mut shadows =
+        connection.prepare("SELECT 1 FROM pragma_table_list(?) WHERE type = 'shadow'")?;
     let mut sentences = Vec::new();
     for name in rows::names(connection)? {
+        // Only its virtual table may change a shadow table.
+        if shadows.exists([&name])? {
+            continue;
+        }
         let table = quote(&name);
         let assign = |column: String| format!("{0} = {0}", quote(&column));
         let assignments = columns.query_map([&name], |row| row.get(0).map(assign))?;
@@ -34,6 +40,8 @@ pub(super) fn find(connection: &Connection) -> rusqlite::Result<Vec<String>> {
 
 #[cfg(test)]
 mod tests {
+    use rusqlite::config::DbConfig;
+
     use super::*;
 
     #[test]
@@ -53,6 +61,7 @@ mod tests {
         ] {
             let connection = Connection::open_in_memory()?;
             connection.execute_batch(&format!("{intact} {mistake}"))?;
+            connection.set_db_config(DbConfig::SQLITE_DBCONFIG_DEFENSIVE, true)?;
             let found = find(&connection)?;
             assert_eq!(found.len(), count, "{mistake}: {found:?}");
         }
