@@ -123,8 +123,8 @@ impl fmt::Display for Stranger {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "node {} belongs to another cluster or was removed, or cannot use its store, and is ignored: see its console. \
-             Either side can have the last copy, so read the data at both. Only at a board whose data you do not need: `format yes`",
+            "node {} belongs to another cluster or was removed, or cannot use its store or firmware, and is ignored: see its \
+             console. Either side can have the last copy, so read the data at both. Only at a board whose data you do not need: `format yes`",
             self.0
         )
     }
