@@ -54,6 +54,11 @@ impl<P: Payload, S: Service<P>> Cluster<P, S> {
         &self.first
     }
 
+    /// Lets the replica under test take part again, if it is sealed.
+    pub fn unseal(&mut self) {
+        self.first.unseal();
+    }
+
     /// Elects the replica under test, which commits and applies its whole log.
     pub fn elect(&mut self) -> Result<()> {
         for _ in 0..PATIENCE {

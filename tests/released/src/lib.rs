@@ -18,6 +18,7 @@
 //! | [`small_store`] | a flash image of a full store with seven sectors |
 //! | [`moved_store`] | a flash image of a store that has moved |
 //! | [`witness_board`] | a flash image of a witness |
+//! | [`stock`] | a state machine whose `apply` can be edited, and its board |
 //! | [`cluster`] | restarts a replica together with the other voters of its cluster |
 //! | [`text`] | describes a replica as text |
 //! | [`files`] | finds and unpacks the files |
@@ -38,6 +39,7 @@ pub mod servers;
 pub mod service;
 pub mod small_store;
 pub mod sqlite;
+pub mod stock;
 pub mod text;
 pub mod tokens;
 pub mod transfer;

@@ -20,6 +20,17 @@ pub struct Disk {
     pub applied: u64,
 }
 
+impl Disk {
+    /// Reads the rows.
+    pub fn stored(&self) -> Result<Stored<Vec<u8>>> {
+        let mut stored = Stored::default();
+        for (&key, row) in &self.rows {
+            stored.load(key, row)?;
+        }
+        Ok(stored)
+    }
+}
+
 impl Service<Vec<u8>> for Disk {
     fn save(&mut self, batch: &Batch<Vec<u8>>) -> Result<()> {
         for change in batch.changes() {
@@ -48,10 +59,7 @@ impl Service<Vec<u8>> for Disk {
 /// Describes the [`Disk`] that this JSON encodes, and checks that its replica makes progress.
 pub fn describe(json: &[u8]) -> Result<String> {
     let disk: Disk = serde_json::from_slice(json)?;
-    let mut stored = Stored::default();
-    for (&key, row) in &disk.rows {
-        stored.load(key, row)?;
-    }
+    let mut stored = disk.stored()?;
     let options = ReplicaOptions::default();
     let refusal = Replica::restart(ID, options.clone(), stored.clone(), Start::Later).err();
     let mut text = format!("without the state: {refusal:?}\n");

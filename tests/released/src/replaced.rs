@@ -30,7 +30,9 @@ pub struct Bus {
 }
 
 impl Bus {
-    pub(crate) fn without(id: u8) -> Self {
+    /// Returns a network in which this board is unplugged.
+    #[must_use]
+    pub fn without(id: u8) -> Self {
         Self {
             unplugged: Some(id),
             ..Self::default()

@@ -1,5 +1,9 @@
 //! Opens the files of each released version: the current code must read all their data, and make progress from it.
 
+#[path = "files/lone_nodes.rs"]
+mod lone_nodes;
+#[path = "files/records.rs"]
+mod records;
 #[path = "files/redb.rs"]
 mod redb;
 #[path = "files/tables.rs"]
@@ -20,8 +24,9 @@ use raftbare_sim::script::Script;
 
 use tables::{
     APPLICATIONS, BOARDS, CLUSTERS, COPIED, DATABASES, DATED, DEGRADED, DISMISSED, DIVERGED,
-    GRANTED, HANDSHAKES, LAST_COPY, MARKER, MIGRATED, MOVED_STORE, NEW_SERVERS, PEERS, RECORDINGS,
-    REMOVED, REPLACED, SCENARIOS, SEGMENTS, SERVERS, SERVICES, SMALL_STORE, TOKENS, TRANSFER,
+    FIRST_START, GRANTED, HANDSHAKES, LAST_COPY, MARKER, METADATA, MIGRATED, MOVED_STORE,
+    NEW_SERVERS, NO_CLUSTER_ID, PEERS, RECORDINGS, REMOVED, REPLACED, REPLAY_CHECK, SCENARIOS,
+    SEALED_BOARD, SEALED_REPLICA, SEGMENTS, SERVERS, SERVICES, SMALL_STORE, TOKENS, TRANSFER,
     TYPES, VERSIONED, WITNESS_BOARDS,
 };
 
@@ -448,12 +453,18 @@ fn every_released_file_is_in_a_table() {
         .chain(forms(DEGRADED, &["damage.bin", "txt"]))
         .chain(forms(MOVED_STORE, &["bin.gz"]))
         .chain(forms(SMALL_STORE, &["bin.gz", "txt"]))
+        .chain([FIRST_START, SEALED_REPLICA].map(|name| format!("{name}.json.gz")))
+        .chain([METADATA, NO_CLUSTER_ID, SEALED_BOARD].map(|name| format!("{name}.bin.gz")))
+        .chain(forms(REPLAY_CHECK, &["txt"]))
         .chain(npm)
         // `wasm/js/test/released.test.mjs` tests these.
         .chain(forms("0.1.6/npm/reject-on-error", &["json.gz", "txt"]))
         .chain(forms("0.1.6/npm/checksum", &["bin", "txt"]))
         .chain(forms("0.1.7/npm/backup", &["json.gz"]))
         .chain(forms("0.1.7/npm/backup-bytes", &["json.gz"]))
+        .chain(forms("0.1.13/npm/record", &["json.gz"]))
+        .chain(forms("0.1.13/npm/replaces-log", &["json.gz"]))
+        .chain(forms("0.1.13/npm/sealed", &["json.gz"]))
         // `wasm/js/test/deploy.test.mjs` tests these.
         .chain(forms("0.1.6/npm/replay", &["json.gz"]))
         .chain(forms("0.1.6/npm/save-throws", &["json.gz"]))

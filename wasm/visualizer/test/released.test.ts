@@ -44,6 +44,20 @@ describe("what released versions have saved", () => {
     run.free();
   });
 
+  test("a scenario keeps the requests of its client, and the last one still arrives", () => {
+    const run = playScenario(read("0.1.13/scenarios/client.txt"));
+    expect(run.moment.requests).toMatchObject([
+      { node: 1, status: "committed" },
+      { node: 1, status: "committed" },
+      { node: 2, status: "refused", command: "x = 9" },
+      { node: 2, status: "lost", command: "x = 10" },
+    ]);
+    expect(run.moment.outgoing).toMatchObject([{ verb: "propose", to: 1 }]);
+    run.runTo(run.moment.now + 20_000);
+    expect([...run.moment.commands.values()]).toEqual(["x = 7", "x = 8", "x = 11"]);
+    run.free();
+  });
+
   test.each(released("links", /\.txt$/))("%s holds its scenario", async (name) => {
     const scenario = read(`${name.replace("links", "scenarios")}.txt`);
     expect(await fromHash(read(`${name}.txt`).trimEnd())).toBe(scenario);

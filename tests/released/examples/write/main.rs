@@ -15,6 +15,8 @@ mod server;
 mod servers;
 mod service;
 mod sqlite;
+mod stock;
+mod survivors;
 mod tokens;
 mod transfer;
 mod types;
@@ -28,14 +30,17 @@ use std::path::Path;
 use anyhow::{Context as _, Result, bail};
 
 /// Everything that a release can write.
-const KINDS: [&str; 18] = [
+const KINDS: [&str; 23] = [
     "applications",
     "boards",
     "degraded",
+    "init",
     "json-api",
     "last-copy",
+    "metadata",
     "recordings",
     "replaced",
+    "replay-check",
     "replica",
     "scenarios",
     "server",
@@ -43,8 +48,10 @@ const KINDS: [&str; 18] = [
     "service",
     "small-store",
     "sqlite",
+    "survivors",
     "transfer",
     "types",
+    "votes",
     "witness",
     "witness-board",
 ];
@@ -78,6 +85,15 @@ fn main() -> Result<()> {
     if is_wanted("replica") {
         marker::write(directory)?;
     }
+    if is_wanted("votes") {
+        marker::write_votes(directory)?;
+    }
+    if is_wanted("metadata") {
+        stock::write_board(directory)?;
+    }
+    if is_wanted("survivors") {
+        survivors::write(directory)?;
+    }
     if is_wanted("witness-board") {
         witness_board::write(directory)?;
     }
@@ -89,6 +105,9 @@ fn main() -> Result<()> {
     }
     if is_wanted("last-copy") {
         runtime.block_on(servers::write_last_copy(directory))?;
+    }
+    if is_wanted("replay-check") {
+        runtime.block_on(stock::write_server(directory))?;
     }
     if is_wanted("servers") {
         runtime.block_on(servers::write(directory))?;
@@ -105,9 +124,16 @@ fn main() -> Result<()> {
     if is_wanted("witness") {
         runtime.block_on(witness::write(directory))?;
     }
-    if !["boards", "recordings", "scenarios", "server", "sqlite"]
-        .into_iter()
-        .any(is_wanted)
+    if ![
+        "boards",
+        "init",
+        "recordings",
+        "scenarios",
+        "server",
+        "sqlite",
+    ]
+    .into_iter()
+    .any(is_wanted)
     {
         return Ok(());
     }
@@ -117,6 +143,9 @@ fn main() -> Result<()> {
     }
     if is_wanted("boards") {
         boards::write(&programs, directory)?;
+    }
+    if is_wanted("init") {
+        server::write_init(&programs, directory)?;
     }
     if is_wanted("server") {
         runtime.block_on(server::write(&programs, directory))?;

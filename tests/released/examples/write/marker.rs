@@ -1,10 +1,10 @@
-//! The store of a `Replica` after `compact_log`.
+//! The stores of a `Replica`: after `compact_log`, after its first start, and with a seal.
 
 use std::fs;
 use std::path::Path;
 
 use anyhow::{Result, ensure};
-use raftbare::replica::{Replica, ReplicaOptions};
+use raftbare::replica::{Replica, ReplicaOptions, Start};
 use raftbare_released::cluster::Service as _;
 use raftbare_released::files;
 use raftbare_released::marker::{Disk, ID, describe};
@@ -25,6 +25,27 @@ pub(crate) fn write(directory: &Path) -> Result<()> {
     let to = directory.join("replica/marker");
     files::pack(&to.with_extension("json.gz"), &json)?;
     Ok(fs::write(to.with_extension("txt"), describe(&json)?)?)
+}
+
+/// Writes the two votes that no election casts.
+pub(crate) fn write_votes(directory: &Path) -> Result<()> {
+    let pack = |name, disk: &Disk| {
+        let to = directory.join(format!("votes/{name}.json.gz"));
+        files::pack(&to, &serde_json::to_vec(disk)?)
+    };
+    let mut disk = Disk::default();
+    let mut replica =
+        Replica::restart(ID, ReplicaOptions::default(), disk.stored()?, Start::First)?;
+    settle(&mut replica, &mut disk)?;
+    pack("first-start", &disk)?;
+
+    replica.create_cluster(&[ID]);
+    settle(&mut replica, &mut disk)?;
+    replica.propose(b"only here".to_vec())?;
+    settle(&mut replica, &mut disk)?;
+    replica.keep_last_copy();
+    settle(&mut replica, &mut disk)?;
+    pack("sealed", &disk)
 }
 
 fn settle(replica: &mut Replica<Vec<u8>>, disk: &mut Disk) -> Result<()> {

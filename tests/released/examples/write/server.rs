@@ -21,6 +21,19 @@ pub(crate) async fn write(programs: &Programs, directory: &Path) -> Result<()> {
     members(programs, to).await
 }
 
+/// The store of node 1 after `init`. A single voter gets the order to bootstrap, and one of several gets the first entry.
+pub(crate) fn write_init(programs: &Programs, directory: &Path) -> Result<()> {
+    for (name, voters) in [("only-voter", 1), ("two-voters", 2)] {
+        let nodes = Processes::new(voters);
+        kv::init(&programs.kv, 1, &nodes.addresses, nodes.dir());
+        let to = directory.join(format!("init/{name}.store"));
+        fs::create_dir_all(&to)?;
+        files::pack_store(&nodes.dir().join("node-1.redb"), &to.join("node-1"))?;
+        fs::write(to.with_extension("txt"), "acknowledged writes: 0\n")?;
+    }
+    Ok(())
+}
+
 /// A single voter with three clients, stopped by a signal.
 async fn alone(programs: &Programs, to: &Path) -> Result<()> {
     let mut nodes = Nodes::new(programs, 1, &[]);

@@ -42,6 +42,8 @@ pub(crate) const CLUSTERS: &[&str] = &[
     "0.1.12/old-format/redb-lagging",
     "0.1.12/old-format/redb-receiving",
     "0.1.12/old-format/uncommitted-members",
+    "0.1.13/init/only-voter",
+    "0.1.13/init/two-voters",
 ];
 
 /// Frames of handshakes that servers refuse.
@@ -74,6 +76,7 @@ pub(crate) const DATABASES: &[(&str, &[&str])] = &[
     ("0.1.5/sqlite/killed", &["backup", "sqlite", "sqlite-wal"]),
     (MIGRATED, &["backup", "sqlite", "sqlite-wal"]),
     ("0.1.5/sqlite/sealed", &["sqlite"]),
+    ("0.1.13/sqlite/killed", &["backup", "sqlite", "sqlite-wal"]),
 ];
 pub(crate) const MIGRATED: &str = "0.1.5/sqlite/migrated";
 
@@ -82,6 +85,20 @@ pub(crate) const TRANSFER: &str = "0.1.6/transfer/with-log";
 
 /// The store of a `Replica` after `compact_log`.
 pub(crate) const MARKER: &str = "0.1.7/replica/marker";
+
+/// The stores of a `Replica` with a vote for itself in term 0, and with a vote for `SEAL`.
+pub(crate) const FIRST_START: &str = "0.1.13/votes/first-start";
+pub(crate) const SEALED_REPLICA: &str = "0.1.13/votes/sealed";
+
+/// A store with the file `replay-check-1`.
+pub(crate) const REPLAY_CHECK: &str = "0.1.13/replay-check/stock";
+
+/// A flash image whose commit mark has the store's addresses, the variants, two image IDs and the sum of the state.
+pub(crate) const METADATA: &str = "0.1.13/metadata/stock";
+
+/// Flash images of board 1 of three, which has committed a write of 10.
+pub(crate) const NO_CLUSTER_ID: &str = "0.1.13/survivors/no-cluster-id";
+pub(crate) const SEALED_BOARD: &str = "0.1.13/survivors/sealed";
 
 /// A store with the file `commands`, and requests with its tokens.
 pub(crate) const TOKENS: &str = "0.1.7/json-api/tokens";
@@ -162,6 +179,7 @@ pub(crate) const SCENARIOS: &[&str] = &[
     "0.1.0/scenarios/page",
     "0.1.4/scenarios/every-verb",
     "0.1.7/scenarios/campaign-delay",
+    "0.1.13/scenarios/client",
 ];
 
 pub(crate) const RECORDINGS: &[&str] = &[
@@ -172,4 +190,5 @@ pub(crate) const RECORDINGS: &[&str] = &[
     "0.1.4/recordings/every-verb",
     "0.1.4/recordings/server",
     "0.1.7/recordings/campaign-delay",
+    "0.1.13/recordings/client",
 ];

@@ -3,5 +3,6 @@
 pub(crate) mod databases;
 mod each_release;
 mod handshakes;
+mod init;
 mod key_value;
 mod old_format;
