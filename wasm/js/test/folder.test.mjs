@@ -65,6 +65,7 @@ test("a compaction that fills the disk fails no write, and leaves no file", asyn
   mock.mockImplementationOnce(() => Promise.reject(errorOf("ENOSPC")), 1);
   await store.write(row(1));
   assert.deepEqual([mock.callCount(), existsSync(join(path, "rows.new"))], [2, false]);
+  await store.write(new Map([[2, new Uint8Array(1_100_000)]]));
   await store.write(row(2));
   assert.ok(statSync(join(path, "rows")).size < 1_000);
   await store.close();
