@@ -148,7 +148,8 @@ test("a built page shows its status, pending writes and rejections", async (t) =
 /** Starts the example's development server, which ends with the test. */
 async function startVite(t, options = {}) {
   const { createServer } = await import(pathToFileURL(createRequire(join(root, "package.json")).resolve("vite")));
-  const vite = await createServer({ root, logLevel: "error", server: { host: "127.0.0.1", port: 0 }, ...options });
+  // With the port 0, Vite fails if another process takes its choice first. From its default, it tries the next ports.
+  const vite = await createServer({ root, logLevel: "error", server: { host: "127.0.0.1" }, ...options });
   t.after(() => vite.close());
   return vite.listen();
 }
