@@ -48,5 +48,16 @@ async function writeReplacedLog() {
   await stop([await ended(second)]);
 }
 
+/** A standalone service is killed after a burst. Its state is large, so only its log has those commands. */
+async function writeBurst() {
+  const disk = new Disk();
+  const machine = { ...list, initial: ["x".repeat(200_000)] };
+  const service = await ended(Service.start({ name: "list", store: disk.store(), machine }));
+  await ended(Promise.all(["milk", "thé"].map(service.write, service)));
+  saveRows("burst", disk);
+  await stop([service]);
+}
+
+await writeBurst();
 await writeRecordAndSeal();
 await writeReplacedLog();
