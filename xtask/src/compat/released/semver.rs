@@ -61,6 +61,8 @@ pub(crate) fn check() -> Result<()> {
         // The tool appends `--cap-lints=allow`, which would hide the warning from which cargo learns that a target has
         // no dynamic libraries. The first such flag wins.
         command.env("RUSTFLAGS", "--cap-lints=warn");
+        // The tool ignores the lock file, and the compiler for this target can be too old for the newest dependencies.
+        command.env("CARGO_RESOLVER_INCOMPATIBLE_RUST_VERSIONS", "fallback");
         commands.push(command);
     }
     let mut broken = BTreeSet::new();
