@@ -63,3 +63,8 @@ export function comparePositions(a: Position, b: Position): number {
 export function votersOf({ members }: NodeView): number[] {
   return members.filter(({ votes }) => votes).map(({ id }) => id);
 }
+
+/** Returns whether the node with this view votes. */
+export function isVoter(view: NodeView): boolean {
+  return votersOf(view).includes(view.id);
+}

@@ -14,7 +14,7 @@ export interface StateRecord {
   readonly current: number;
   /** Whether the log is known to give another state, so that the record replaces its commands. */
   readonly replacesLog: boolean;
-  /** Whether the state comes from a replay that nothing has confirmed, as at the first start of a store without a record. */
+  /** Whether the state comes from a replay that nothing has confirmed, as after a kill, or in a store without a record. */
   readonly isUnconfirmed: boolean;
   /** The result of `MachineState.save`. */
   readonly state: Uint8Array;
