@@ -71,13 +71,6 @@ export function checkVersions(machine: Record<string, unknown>): void {
   }
   if (typeof rejectOnError !== "boolean")
     versionUpTo(Number(version), rejectOnError, "machine.rejectOnError, unless it is a boolean,");
-  // `true` would change the outcome of commands before all nodes run the version that has the option.
-  if (rejectOnError === true && needsVersion !== undefined && version !== 1) {
-    throw new TypeError(
-      "with machine.needsVersion, machine.rejectOnError must be the version that has introduced it: " +
-        `${version} if it is new, or 1 if the application has always had it`,
-    );
-  }
   if (oldestVersion === undefined) return;
   if (needsVersion === undefined) throw new TypeError("machine.oldestVersion works only with machine.needsVersion");
   versionUpTo(Number(version), oldestVersion, "machine.oldestVersion");

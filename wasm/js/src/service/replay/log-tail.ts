@@ -1,6 +1,5 @@
 import type { Engine } from "../engine.js";
 import type { Status } from "../status.js";
-import type { Versions } from "../versions.js";
 import { isVoter } from "../view.js";
 
 /**
@@ -11,7 +10,6 @@ import { isVoter } from "../view.js";
  */
 export class LogTail {
   readonly #engine: Engine;
-  readonly #versions: Versions;
   readonly #status: () => Status;
   /** The index of the stored state, or `Infinity` if the node has none. */
   readonly #after: number;
@@ -21,9 +19,8 @@ export class LogTail {
   /** `waiting` lasts from the end of the replay until the node applies a command, catches up with a leader, or leads. */
   #phase: "replaying" | "waiting" | "running" = "replaying";
 
-  constructor(engine: Engine, versions: Versions, status: () => Status, after: number, lastStored: number) {
+  constructor(engine: Engine, status: () => Status, after: number, lastStored: number) {
     this.#engine = engine;
-    this.#versions = versions;
     this.#status = status;
     this.#after = after;
     this.#lastStored = this.#lastReceived = lastStored;
@@ -42,9 +39,8 @@ export class LogTail {
   onCommand(index: number): boolean {
     if (!this.isReplaying) this.#phase = "running";
     if (index <= this.#after) return false;
-    // A follower can leave a command to its leader, unless a new version keeps them from comparing their states.
-    const isOnItsOwn = this.isReplaying || this.#versions.current < this.#versions.own;
-    if (isOnItsOwn && this.wasStored(index)) return isVoter(this.#engine.view());
+    if (this.isReplaying) return isVoter(this.#engine.view());
+    // A follower leaves the command to its leader, with which it compares its state.
     return index <= this.#lastReceived && this.#status().role === "leader";
   }
 
