@@ -213,3 +213,20 @@ fn a_console_takes_back_its_alarm_once_the_cluster_is_healthy() {
         assert_eq!(output.matches(HEALTHY).count(), 1, "{output}");
     }
 }
+
+#[test]
+fn a_removed_board_that_calls_for_a_members_predecessor_does_not_let_that_member_be_erased() {
+    let mut cluster = Cluster::with_consoles(3, 1);
+    let [old, _] = [1, 2].map(|id| {
+        let old = cluster.swap(id, None);
+        cluster.boards.run(2_500);
+        cluster.assert_says(3, &format!("replace {id}"), "\nok ");
+        old
+    });
+    cluster.swap(1, Some(old));
+    cluster.boards.run(3_500);
+    for _ in 0..100 {
+        cluster.boards.run(10);
+        cluster.assert_says(2, "format yes", "\nerror not erased");
+    }
+}
