@@ -14,11 +14,15 @@ test(`${60 * MINUTES} simulated seconds leave no nodes, listeners or memory behi
   withPage(DESKTOP, async (page) => {
     await openDrawers(page, ALL_DRAWERS);
     const session = await page.context().newCDPSession(page);
-    const measure = async (): Promise<{ nodes: number; listeners: number; bytes: number }> => {
+    const heapBytes = async (): Promise<number> => {
       await session.send("HeapProfiler.collectGarbage");
+      return (await session.send("Runtime.getHeapUsage")).usedSize;
+    };
+    const measure = async (): Promise<{ nodes: number; listeners: number; bytes: number }> => {
+      // A task of the paused page can make megabytes of garbage between a collection and the reading after it.
+      const bytes = Math.min(await heapBytes(), await heapBytes(), await heapBytes());
       const { nodes, jsEventListeners } = await session.send("Memory.getDOMCounters");
-      const { usedSize } = await session.send("Runtime.getHeapUsage");
-      return { nodes, listeners: jsEventListeners, bytes: usedSize };
+      return { nodes, listeners: jsEventListeners, bytes };
     };
     const run = async (until: number): Promise<void> => {
       await page.getByLabel("Speed").selectOption({ label: "10×" });
