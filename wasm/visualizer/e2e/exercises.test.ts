@@ -11,6 +11,12 @@ withBrowser();
 const narration = async (page: Page) => (await page.locator(".narration-text").innerText()).replaceAll("\u00A0", " ");
 const at = (link: string) => ({ hash: `#lesson=${link}`, drawers: [] });
 
+/** Uses no key, because WebKit's driver cannot move a slider with one. */
+async function rewind(page: Page): Promise<void> {
+  const slider = page.getByRole("slider", { name: "Time" });
+  await slider.fill((await slider.getAttribute("min"))!);
+}
+
 test("“Done!” stands only while the goal holds: not after a rewind, and not after the run has left it", () =>
   withPage(
     DESKTOP,
@@ -22,7 +28,7 @@ test("“Done!” stands only while the goal holds: not after a rewind, and not 
       expect(await narration(page)).toMatch(/^✓ Done!/);
       await press(page, "c");
       expect(await narration(page)).toMatch(/^There is no leader.*You have solved the exercise/s);
-      await page.getByRole("slider", { name: "Time" }).press("Home");
+      await rewind(page);
       expect(await narration(page)).toMatch(/^Your turn/);
     },
     at("election&step=9"),
@@ -65,7 +71,7 @@ test("an exercise that can no longer be solved says so, until the user goes back
       await passTime(page, 20_000);
       expect(await narration(page)).toContain("Press “Start over”");
       await page.keyboard.press("+");
-      await page.getByRole("slider", { name: "Time" }).press("Home");
+      await rewind(page);
       expect(await narration(page)).not.toContain("Start over");
     },
     at("agreement&step=9"),
