@@ -464,6 +464,7 @@ fn every_released_file_is_in_a_table() {
         .chain(forms("0.1.7/npm/backup-bytes", &["json.gz"]))
         .chain(forms("0.1.13/npm/record", &["json.gz"]))
         .chain(forms("0.1.13/npm/burst", &["json.gz"]))
+        .chain(forms("0.1.13/npm/fingerprint", &["json.gz"]))
         .chain(forms("0.1.13/npm/replaces-log", &["json.gz"]))
         .chain(forms("0.1.13/npm/sealed", &["json.gz"]))
         // `wasm/js/test/deploy.test.mjs` tests these.

@@ -49,15 +49,17 @@ async function writeReplacedLog() {
 }
 
 /** A standalone service is killed after a burst. Its state is large, so only its log has those commands. */
-async function writeBurst() {
+async function writeBurst(name, earlier) {
   const disk = new Disk();
   const machine = { ...list, initial: ["x".repeat(200_000)] };
   const service = await ended(Service.start({ name: "list", store: disk.store(), machine }));
+  for (const text of earlier) await ended(service.write(text));
   await ended(Promise.all(["milk", "thé"].map(service.write, service)));
-  saveRows("burst", disk);
+  saveRows(name, disk);
   await stop([service]);
 }
 
-await writeBurst();
+await writeBurst("burst", []);
+await writeBurst("fingerprint", ["eggs"]);
 await writeRecordAndSeal();
 await writeReplacedLog();

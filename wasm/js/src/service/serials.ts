@@ -12,12 +12,21 @@ export function withTag(command: Uint8Array, tag: CommandTag): Uint8Array {
   return bytes;
 }
 
+/** The largest prime of 16 bits. Commands store fingerprints, so their formula must not change. */
+const MODULUS = 65_521;
+
 /**
  * The serial of each writer's last applied command. This table is part of the replicated state and never expires, so a
  * command is applied once and in order, however late it is retried.
  */
 export class Serials {
   readonly #last = new Map<number, number>();
+  #fingerprint = 0;
+
+  /** A weighted sum of the serials. It tells two logs apart that have the same length, as after a restored backup. */
+  get fingerprint(): number {
+    return this.#fingerprint;
+  }
 
   last(writer: number): number {
     return this.#last.get(writer) ?? 0;
@@ -30,6 +39,8 @@ export class Serials {
   }
 
   record([writer, serial]: CommandTag): void {
+    const weight = (writer % (MODULUS - 1)) + 1;
+    this.#fingerprint = (this.#fingerprint + weight * ((serial - this.last(writer)) % MODULUS)) % MODULUS;
     this.#last.set(writer, serial);
   }
 
@@ -46,7 +57,7 @@ export class Serials {
   load(bytes: Uint8Array): number {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     const end = 8 + 16 * view.getFloat64(0);
-    for (let at = 8; at < end; at += 16) this.#last.set(view.getFloat64(at), view.getFloat64(at + 8));
+    for (let at = 8; at < end; at += 16) this.record([view.getFloat64(at), view.getFloat64(at + 8), 0]);
     return end;
   }
 }
