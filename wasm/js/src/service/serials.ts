@@ -21,11 +21,14 @@ const MODULUS = 65_521;
  */
 export class Serials {
   readonly #last = new Map<number, number>();
-  #fingerprint = 0;
+  /** A weighted sum of the serials. */
+  #sum = 0;
+  /** Stands for the last command if that had no tag. Snapshots do not have it. */
+  #untagged = 0;
 
-  /** A weighted sum of the serials. It tells two logs apart that have the same length, as after a restored backup. */
+  /** Tells two logs apart that have the same length, as after a restored backup. */
   get fingerprint(): number {
-    return this.#fingerprint;
+    return (this.#sum + this.#untagged) % MODULUS;
   }
 
   last(writer: number): number {
@@ -40,8 +43,14 @@ export class Serials {
 
   record([writer, serial]: CommandTag): void {
     const weight = (writer % (MODULUS - 1)) + 1;
-    this.#fingerprint = (this.#fingerprint + weight * ((serial - this.last(writer)) % MODULUS)) % MODULUS;
+    this.#sum = (this.#sum + weight * ((serial - this.last(writer)) % MODULUS)) % MODULUS;
+    this.#untagged = 0;
     this.#last.set(writer, serial);
+  }
+
+  /** Called for a command that the engine deduplicates, such as that of a client. */
+  recordUntagged(index: number, timeMs: number): void {
+    this.#untagged = (257 * index + timeMs) % MODULUS;
   }
 
   /** Encodes the number of writers, and each writer with its serial. Without writers, the result is empty. */
