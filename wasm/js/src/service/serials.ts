@@ -14,6 +14,14 @@ export function withTag(command: Uint8Array, tag: CommandTag): Uint8Array {
 
 /** The largest prime of 16 bits. Commands store fingerprints, so their formula must not change. */
 const MODULUS = 65_521;
+/** The upper part of a fingerprint describes the last command. Snapshots do not have it, so it is unknown after a load. */
+const UPPER = 1 << 16;
+const [UNKNOWN, TAGGED, FIRST_UNTAGGED] = [0, 1, 2];
+
+/** Returns whether two fingerprints can belong to the same log. */
+export function isSameLog(a: number, b: number): boolean {
+  return a === b || (a % UPPER === b % UPPER && Math.min(a, b) < UPPER);
+}
 
 /**
  * The serial of each writer's last applied command. This table is part of the replicated state and never expires, so a
@@ -23,12 +31,11 @@ export class Serials {
   readonly #last = new Map<number, number>();
   /** A weighted sum of the serials. */
   #sum = 0;
-  /** Stands for the last command if that had no tag. Snapshots do not have it. */
-  #untagged = 0;
+  #lastCommand = UNKNOWN;
 
   /** Tells two logs apart that have the same length, as after a restored backup. */
   get fingerprint(): number {
-    return (this.#sum + this.#untagged) % MODULUS;
+    return this.#sum + UPPER * this.#lastCommand;
   }
 
   last(writer: number): number {
@@ -44,13 +51,13 @@ export class Serials {
   record([writer, serial]: CommandTag): void {
     const weight = (writer % (MODULUS - 1)) + 1;
     this.#sum = (this.#sum + weight * ((serial - this.last(writer)) % MODULUS)) % MODULUS;
-    this.#untagged = 0;
+    this.#lastCommand = TAGGED;
     this.#last.set(writer, serial);
   }
 
   /** Called for a command that the engine deduplicates, such as that of a client. */
   recordUntagged(index: number, timeMs: number): void {
-    this.#untagged = (257 * index + timeMs) % MODULUS;
+    this.#lastCommand = FIRST_UNTAGGED + ((257 * index + timeMs) % MODULUS);
   }
 
   /** Encodes the number of writers, and each writer with its serial. Without writers, the result is empty. */
@@ -67,6 +74,7 @@ export class Serials {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     const end = 8 + 16 * view.getFloat64(0);
     for (let at = 8; at < end; at += 16) this.record([view.getFloat64(at), view.getFloat64(at + 8), 0]);
+    this.#lastCommand = UNKNOWN;
     return end;
   }
 }
