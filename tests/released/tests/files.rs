@@ -25,9 +25,9 @@ use raftbare_sim::script::Script;
 use tables::{
     APPLICATIONS, BOARDS, CLUSTERS, COPIED, DATABASES, DATED, DEGRADED, DISMISSED, DIVERGED,
     FIRST_START, GRANTED, HANDSHAKES, LAST_COPY, MARKER, METADATA, MIGRATED, MOVED_STORE,
-    NEW_SERVERS, NO_CLUSTER_ID, PEERS, RECORDINGS, REMOVED, REPLACED, REPLAY_CHECK, SCENARIOS,
-    SEALED_BOARD, SEALED_REPLICA, SEGMENTS, SERVERS, SERVICES, SMALL_STORE, TOKENS, TRANSFER,
-    TYPES, VERSIONED, WITNESS_BOARDS,
+    NEW_SERVERS, NO_CLUSTER_ID, NPM_EXCEPTIONS, PEERS, RECORDINGS, REMOVED, REPLACED, REPLAY_CHECK,
+    SCENARIOS, SEALED_BOARD, SEALED_REPLICA, SEGMENTS, SERVERS, SERVICES, SMALL_STORE, TOKENS,
+    TRANSFER, TYPES, VERSIONED, WITNESS_BOARDS,
 };
 
 /// Held by each test that advances the simulated clock, which all threads share. A poisoned lock excludes others too.
@@ -467,6 +467,11 @@ fn every_released_file_is_in_a_table() {
         .chain(forms("0.1.13/npm/fingerprint", &["json.gz"]))
         .chain(forms("0.1.13/npm/replaces-log", &["json.gz"]))
         .chain(forms("0.1.13/npm/sealed", &["json.gz"]))
+        .chain(
+            NPM_EXCEPTIONS
+                .iter()
+                .flat_map(|name| forms(name, &["1.json.gz", "2.json.gz", "3.json.gz", "txt"])),
+        )
         // `wasm/js/test/deploy.test.mjs` tests these.
         .chain(forms("0.1.6/npm/replay", &["json.gz"]))
         .chain(forms("0.1.6/npm/save-throws", &["json.gz"]))
@@ -480,9 +485,10 @@ fn every_released_file_is_in_a_table() {
         .chain(forms("0.1.9/npm/resume", &["txt", "messages.txt"]))
         // `tests/upgrade/stored.rs` tests these.
         .chain(CLUSTERS.iter().flat_map(|name| forms(name, &["txt"])))
-        .chain((3..=12).map(|patch| format!("0.1.{patch}/alone/key-value.txt")))
-        .chain((3..=12).map(|patch| format!("0.1.{patch}/alone/sum.txt")))
-        .chain((4..=12).map(|patch| format!("0.1.{patch}/alone/sum-sqlite.txt")))
+        .chain((3..=13).map(|patch| format!("0.1.{patch}/alone/key-value.txt")))
+        .chain((3..=13).map(|patch| format!("0.1.{patch}/alone/sum.txt")))
+        .chain((4..=13).map(|patch| format!("0.1.{patch}/alone/sum-sqlite.txt")))
+        // No test reads these: a handshake is not stored data.
         .chain(HANDSHAKES.iter().flat_map(|name| forms(name, &["bin"])))
         // `xtask/src/compat/released/runtime.rs` tests these.
         .chain(forms("0.1.9/runtime/follower", &["tar.gz", "txt"]))

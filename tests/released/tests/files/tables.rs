@@ -44,9 +44,21 @@ pub(crate) const CLUSTERS: &[&str] = &[
     "0.1.12/old-format/uncommitted-members",
     "0.1.13/init/only-voter",
     "0.1.13/init/two-voters",
+    "0.1.13/key-value/last-copy",
+    "0.1.13/key-value/many-sessions",
+    "0.1.13/key-value/recovered",
+    "0.1.13/key-value/removed-member",
+    "0.1.13/key-value/watched",
+    "0.1.13/key-value/witness",
 ];
 
-/// Frames of handshakes that servers refuse.
+/// The stores of three npm members, whose logs have commands that an exception has rejected.
+pub(crate) const NPM_EXCEPTIONS: &[&str] = &[
+    "0.1.13/npm/exceptions",
+    "0.1.13/npm/exceptions-reject-on-error",
+];
+
+/// Frames of handshakes.
 pub(crate) const HANDSHAKES: &[&str] = &[
     "0.1.3/handshakes/key-value.request",
     "0.1.3/handshakes/key-value.response",

@@ -144,7 +144,12 @@ impl RetriedWrite {
 
     /// Expects the original outcome. A second execution would fail, because the key now exists.
     pub(crate) async fn retry(&self, nodes: &Nodes) {
-        assert_eq!(ask_leader(nodes, &self.0).await, Outcome::Done);
+        assert_eq!(self.outcome(nodes).await, Outcome::Done);
+    }
+
+    /// Sends the write again.
+    pub(crate) async fn outcome(&self, nodes: &Nodes) -> Outcome {
+        ask_leader(nodes, &self.0).await
     }
 }
 

@@ -1,8 +1,8 @@
 //! Today's servers on the data directories that released servers have left. These tests run no released binary.
 
-pub(crate) mod databases;
+mod databases;
 mod each_release;
-mod handshakes;
 mod init;
 mod key_value;
 mod old_format;
+mod running;

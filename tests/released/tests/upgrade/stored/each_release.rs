@@ -7,9 +7,9 @@ use crate::versions::Version::Today;
 /// The sum in each store of a service.
 const SUM: u64 = 55;
 
-/// The stores with this name of the releases from 0.1.`first` to 0.1.12.
+/// The stores with this name of the releases from 0.1.`first` to 0.1.13.
 fn since(first: u32, name: &str) -> impl Iterator<Item = String> {
-    let names = (first..=12).map(move |patch| format!("0.1.{patch}/alone/{name}"));
+    let names = (first..=13).map(move |patch| format!("0.1.{patch}/alone/{name}"));
     names.inspect(|name| println!("{name}"))
 }
 
