@@ -11,7 +11,7 @@ pub(crate) fn check() -> Result<()> {
         .cargo("check")
         .args(["--locked", "--workspace", "--all-targets", "--target-dir"])
         .arg(target_dir().join("macos"))
-        // Nothing is linked, so the build scripts of SQLite and ring need no real C compiler.
+        // Nothing is linked, so the build scripts of SQLite and AWS-LC need no real C compiler.
         .env("TARGET_CC", "true")
         .env("TARGET_AR", "true"))
 }

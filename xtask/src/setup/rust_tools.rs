@@ -7,7 +7,8 @@ use crate::util::{
 use anyhow::Result;
 use std::{env::consts::EXE_SUFFIX, path::PathBuf};
 
-/// A program with the same name and version on crates.io and on conda-forge.
+/// A program with the same name and version on crates.io and on conda-forge. The version is conda-forge's newest, even if
+/// crates.io has a later one, because a build from source takes minutes.
 #[derive(Debug)]
 pub(crate) struct RustTool {
     name: &'static str,

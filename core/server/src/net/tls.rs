@@ -9,16 +9,16 @@ use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use rustls::crypto::{CryptoProvider, aws_lc_rs};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::server::WebPkiClientVerifier;
+use rustls::server::danger::ClientCertVerifier;
+use rustls::version::TLS13;
+use rustls::{ClientConfig, Error, RootCertStore, ServerConfig};
 use tokio::io::{AsyncWriteExt as _, copy, sink};
 use tokio::net::TcpStream;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
-use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
-use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
-use tokio_rustls::rustls::server::WebPkiClientVerifier;
-use tokio_rustls::rustls::server::danger::ClientCertVerifier;
-use tokio_rustls::rustls::version::TLS13;
-use tokio_rustls::rustls::{ClientConfig, Error, RootCertStore, ServerConfig};
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use super::stream::{CONNECT_TIMEOUT, Stream};
@@ -171,16 +171,9 @@ async fn close(mut stream: TcpStream, last: &[u8]) {
     let _ = timeout(CONNECT_TIMEOUT, copy(&mut stream, &mut sink())).await;
 }
 
-/// Returns the crypto provider, independent of the process-wide default.
-///
-/// It stays `ring`, although rustls's default is `aws-lc-rs`. With both features enabled, rustls's builders panic until
-/// a default is installed, so a switch would break the applications that have chosen `ring`.
-#[allow(
-    deprecated,
-    reason = "a switch of the provider would break applications"
-)]
+/// Returns rustls's default provider, whichever provider the application has installed for its process.
 fn provider() -> Arc<CryptoProvider> {
-    Arc::new(ring::default_provider())
+    Arc::new(aws_lc_rs::default_provider())
 }
 
 fn client_verifier(roots: Arc<RootCertStore>) -> Result<Arc<dyn ClientCertVerifier>, String> {

@@ -10,7 +10,6 @@ mod roles;
 mod scripts;
 
 use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,13 +17,14 @@ use std::time::Duration;
 use raftbare_kit::log::logged;
 use raftbare_kit::wait::{TIMEOUT, until};
 use raftbare_server::{Client, Context, Error, StateMachine, Tls, Witness};
+use rustls::pki_types::pem::PemObject as _;
+use rustls::pki_types::{CertificateDer, ServerName};
+use rustls::{ClientConfig, NamedGroup, RootCertStore};
 use serde::{Deserialize, Serialize};
 use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
-use tokio_rustls::rustls::pki_types::pem::PemObject as _;
-use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
-use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto};
+use tokio_rustls::client::TlsStream;
 
 use self::authority::Authority;
 
@@ -143,7 +143,8 @@ async fn clients_without_a_good_certificate_are_refused() {
     assert!(text.contains("the other end uses TLS"), "{text}");
     logged("the other end does not use TLS").await;
 
-    let error = connect_without_certificate(&ca, cluster.address(1)).await;
+    let mut stream = connect_without_certificate(&ca, cluster.address(1)).await;
+    let error = stream.read_u8().await.unwrap_err();
     assert!(error.to_string().contains("CertificateRequired"), "{error}");
     logged("the other end has no certificate").await;
 
@@ -165,25 +166,32 @@ async fn clients_without_a_good_certificate_are_refused() {
     logged(&text).await;
 }
 
-/// Returns the error that a client gets which checks the node, and does not say who it is.
-#[allow(
+/// Connects as an application with rustls's defaults does. It checks the node, and does not say who it is.
+#[expect(
     deprecated,
-    reason = "the provider with post-quantum algorithms needs more tools to build"
+    reason = "applications call this builder, which panics if two providers are enabled"
 )]
-async fn connect_without_certificate(ca: &Path, address: &str) -> io::Error {
+async fn connect_without_certificate(ca: &Path, address: &str) -> TlsStream<TcpStream> {
     let mut authorities = RootCertStore::empty();
     let ca = CertificateDer::from_pem_file(ca).unwrap();
     authorities.add(ca).unwrap();
-    let config = ClientConfig::builder_with_provider(Arc::new(crypto::ring::default_provider()))
-        .with_safe_default_protocol_versions()
-        .unwrap()
+    let config = ClientConfig::builder()
         .with_root_certificates(authorities)
         .with_no_client_auth();
     let connector = TlsConnector::from(Arc::new(config));
     let stream = TcpStream::connect(address).await.unwrap();
     let name = ServerName::try_from("127.0.0.1").unwrap();
-    let mut stream = connector.connect(name, stream).await.unwrap();
-    stream.read_u8().await.unwrap_err()
+    connector.connect(name, stream).await.unwrap()
+}
+
+#[tokio::test]
+async fn the_key_exchange_is_post_quantum() {
+    let (mut cluster, authority) = prepared(1);
+    let tls = start(&mut cluster, &authority, 1).await;
+    let stream = connect_without_certificate(&tls.ca, cluster.address(1)).await;
+    let (_, connection) = stream.get_ref();
+    let group = connection.negotiated_key_exchange_group().unwrap();
+    assert_eq!(group.name(), NamedGroup::X25519MLKEM768);
 }
 
 #[tokio::test]

@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 
-use tokio_rustls::rustls::{AlertDescription, CertificateError, Error};
+use rustls::{AlertDescription, CertificateError, Error};
 use x509_cert::der::DateTime;
 
 use super::pem::KEY_KINDS;

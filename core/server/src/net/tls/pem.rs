@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use tokio_rustls::rustls::pki_types::pem::PemObject as _;
-use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::pki_types::pem::PemObject as _;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 pub(super) const KEY_KINDS: &str = "ECDSA P-256 or P-384, Ed25519, or RSA with 2048 to 4096 bits";
 
