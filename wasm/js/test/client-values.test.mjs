@@ -30,6 +30,15 @@ describe("with a server in Node.js", { timeout: TIMEOUT }, () => {
   const serve = async (t, options, machine = list) =>
     connect(t, await listen(t, clients(await start(t, { machine }), options).connect));
 
+  test("`await using` closes a client", async (t) => {
+    const client = await serve(t);
+    {
+      await using scoped = client;
+      await scoped.write("milk");
+    }
+    await assert.rejects(client.read(), { code: "stopped" });
+  });
+
   test("large numbers stay numbers, and an integer that a number would change is refused", async (t) => {
     const client = await serve(t);
     const values = [1_800_000_000_123 * 1e6, 2 ** 60, -1e20, 1e21, "[1152921504606846977]"];

@@ -31,11 +31,11 @@ test("the guide's page runs from disk", { timeout: TIMEOUT }, async (t) => {
   assert.deepEqual([result, errors], [["leader", probe(api)], []]);
 });
 
-test("a page may have its own global named Buffer", { timeout: TIMEOUT }, async (t) => {
-  const file = join(directory, "buffer.html");
+test("the script runs in a browser that lacks the newest built-ins", { timeout: TIMEOUT }, async (t) => {
+  const file = join(directory, "old-browser.html");
   writeFileSync(
     file,
-    `<script>function Buffer() {}</script>
+    `<script>delete Uint8Array.fromBase64; delete Promise.withResolvers; delete JSON.rawJSON;</script>
     <script src="raftbare.js"></script>
     <script>globalThis.result = (${probe})(raftbare);</script>`,
   );

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import test from "node:test";
 import { MessageChannel } from "node:worker_threads";
 import { gunzipSync } from "node:zlib";
-import { Service, memory, messagePort, webSocket } from "raftbare/service";
+import { Service, indexedDb, memory, messagePort, webSocket } from "raftbare/service";
 import { folder, relay } from "raftbare/service/node";
 import { here, linkTool, reservePorts, until, webSocketClass } from "./tools.mjs";
 
@@ -256,4 +256,19 @@ test("a store of version 0.1.4 with an agreed version opens whole, and is upgrad
     assert.deepEqual(await service.write("one more"), expected);
     await service.stop();
   }
+});
+
+test("`await using` stops a service, so that the next one can open its folder", { timeout: TIMEOUT }, async () => {
+  const path = newFolder();
+  const write = async (text) => {
+    await using service = await Service.start({ name: "list", store: folder(path), machine: list });
+    return await service.write(text);
+  };
+  await write("milk");
+  assert.deepEqual(await write("eggs"), ["milk", "eggs"]);
+});
+
+test("`indexedDb` says that it needs a browser", async () => {
+  const started = Service.start({ name: "list", store: indexedDb("list"), machine: list });
+  await assert.rejects(started, /indexedDb\(\) needs a browser: in Node\.js, use folder/);
 });

@@ -206,7 +206,7 @@ describe("healing", { concurrency: 3, timeout: 3 * TIMEOUT }, () => {
   const options = { startedAt: 0, page: 0, applyId: 0, applySource: "" };
   for (const [address, message] of [
     ["all", { type: "hello" }],
-    ["all", { type: "here", epoch: Number.MAX_SAFE_INTEGER, options, drains: true }],
+    ["all", { type: "here", epoch: Number.MAX_SAFE_INTEGER, options }],
     ["host", { type: "requests", epoch: 1, requests: [] }],
   ]) {
     test(`a tab whose \`${message.type}\` is incomplete is told that it is outdated, and the others continue`, async (t) => {

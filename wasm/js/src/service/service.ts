@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 import { text } from "../check.js";
 import type { Backend } from "./backend.js";
 import type { ClientWrite } from "./engine.js";
@@ -230,6 +231,11 @@ export class Service<State, Command, Shown extends Status = Status & Partial<Omi
   stop(): Promise<void> {
     checkNotApplying();
     return this.#backend.stop();
+  }
+
+  /** As {@link stop}: `await using list = await Service.start(options)` awaits it at the end of the block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
   }
 
   #publish(): void {

@@ -1,4 +1,5 @@
 // The types of a service follow from its machine.
+import type { Client } from "raftbare/client";
 import {
   type Pending,
   Rejection,
@@ -107,3 +108,12 @@ export async function named(signal: Signal): Promise<string> {
 
 // Programs derive types from `start`.
 export const firstNodes: Parameters<typeof Service.start>[0]["firstNodes"] = [1, 2, 3];
+
+export async function scoped(client: Client<number, number>): Promise<number> {
+  await using service = await Service.start({
+    name: "sum",
+    machine: { initial: 0, apply: (sum, add: number) => sum + add },
+  });
+  await using remote = client;
+  return service.state + remote.state;
+}

@@ -1,5 +1,4 @@
 // The row in which a member records its state. `docs/reference/formats.md` describes it.
-import { fromBase64, toBase64 } from "../../base64.js";
 import type { Changes } from "../items.js";
 import { RECORD_KEY } from "../keys.js";
 import { storageError } from "../storage-error.js";
@@ -20,14 +19,8 @@ export interface StateRecord {
   readonly state: Uint8Array;
 }
 
-/**
- * Rolling upgrade from 0.1.12: after a rollback, that release takes a row with these fields for a discarded command,
- * and can open the store of a service with a name.
- */
-const DISCARDED_COMMAND = { id: "record", serial: 2, status: "discarded" };
-
 export function encodeRecord({ state, ...fields }: StateRecord): Uint8Array<ArrayBuffer> {
-  return new TextEncoder().encode(JSON.stringify({ ...DISCARDED_COMMAND, ...fields, base64: toBase64(state) }));
+  return new TextEncoder().encode(JSON.stringify({ ...fields, base64: state.toBase64() }));
 }
 
 export function decodeRecord(row: Uint8Array | undefined): StateRecord | undefined {
@@ -35,7 +28,7 @@ export function decodeRecord(row: Uint8Array | undefined): StateRecord | undefin
     const { base64, ...fields } = JSON.parse(new TextDecoder().decode(row)) as Omit<StateRecord, "state"> & {
       base64: string;
     };
-    return { ...fields, state: new Uint8Array(fromBase64(base64)) };
+    return { ...fields, state: Uint8Array.fromBase64(base64) };
   } catch {
     return undefined; // Without a record, the log counts.
   }

@@ -21,7 +21,7 @@ export function result<T>(request: IDBRequest<T>): Promise<T> {
 export async function readRows(database: IDBDatabase): Promise<Map<number, Uint8Array>> {
   const table = database.transaction(ROWS).objectStore(ROWS);
   const requests = [result(table.getAllKeys()), result<Uint8Array[]>(table.getAll())] as const;
-  table.transaction.commit?.();
+  table.transaction.commit();
   const [keys, rows] = await Promise.all(requests);
   return new Map(rows.map((row, at) => [Number(keys[at]), row]));
 }

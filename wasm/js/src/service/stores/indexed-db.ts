@@ -28,6 +28,8 @@ export function indexedDb(name: string): Store {
   return {
     hasWebLock: true,
     async open() {
+      if (globalThis.indexedDB === undefined)
+        throw new Error("indexedDb() needs a browser: in Node.js, use folder(path) from raftbare/service/node");
       unlock = await lock(fullName, name);
       try {
         database = await openDatabase(fullName, [ROWS]);

@@ -54,10 +54,7 @@ export class Calls<State, Command> {
   ): { readonly id: string; readonly result: Promise<CallResult<State>> } {
     this.#count += 1;
     const call = { ...request, id: `${this.guest}:${this.#count}` };
-    let resolvers!: Pick<OpenCall<State, Command>, "resolve" | "reject">;
-    const result = new Promise<CallResult<State>>((resolve, reject) => {
-      resolvers = { resolve, reject };
-    });
+    const { promise: result, ...resolvers } = Promise.withResolvers<CallResult<State>>();
     const open = { call, adopted, result, ...resolvers };
     this.#open.set(call.id, open);
     this.#submit(open);

@@ -21,8 +21,6 @@ export interface Here {
   /** The epoch in which the state was last deleted. */
   readonly deletedEpoch?: number | undefined;
   readonly options: OptionsSummary;
-  /** Rolling upgrade from 0.1.12: a guest of that release waits for `drained` only if this is set. */
-  readonly drains: true;
   readonly count?: Count | undefined;
 }
 

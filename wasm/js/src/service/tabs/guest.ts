@@ -39,11 +39,9 @@ export class Guest<State, Command> implements Backend<State, Command> {
   #staleStatus: MemberStatus | undefined;
   #pending: readonly Pending<Command>[] = [];
   #stopped: Promise<void> | undefined;
-  #start!: { resolve(): void; reject(error: unknown): void };
+  readonly #start = Promise.withResolvers<void>();
   /** Resolves at the first frame. The state and the status are undefined until then. */
-  readonly started = new Promise<void>((resolve, reject) => {
-    this.#start = { resolve, reject };
-  });
+  readonly started = this.#start.promise;
 
   constructor(machine: Machine<State, Command>, link: (guest: Guest<State, Command>) => HostLink, publish: () => void) {
     this.#machine = machine;

@@ -37,7 +37,7 @@ async function erase(name: string): Promise<void> {
  * have other clusters with similar names. A store that cannot be read stays.
  */
 export async function eraseMigratedStores(database: string): Promise<void> {
-  const names = ((await indexedDB.databases?.()) ?? []).map(({ name = "" }) => name);
+  const names = (await indexedDB.databases()).map(({ name = "" }) => name);
   const others = names.filter((name) => name.startsWith(DATABASE_PREFIX));
   if (others.length === 0 || !names.includes(database)) return;
   const origin = await read(database)

@@ -15,7 +15,7 @@ export interface OptionsSummary {
   readonly ticket: string | undefined;
   /** The address of the transport: empty if it is unknown, and `undefined` without a transport. */
   readonly address: string | undefined;
-  /** As a host, the tab stores a write without applying it. Other tabs require this field. */
+  /** As a host, the tab stores a write without applying it. Every tab stops a page that lacks this field: see `isIncomplete`. */
   readonly holdsWrites: true;
 }
 

@@ -1,3 +1,4 @@
+import { describe } from "../../check.js";
 import { reason } from "../error.js";
 import { addresses } from "./address.js";
 import type { Link } from "./routes.js";
@@ -16,10 +17,9 @@ const BACKOFF_MS = { initial: 250, max: 4_000 };
 const MAX_SILENT_TICKS = { initial: 4, max: 64 };
 
 /** Returns the `WebSocket` class from the options, or else the global class. */
-export function socketClass(options: Record<string, unknown>, example: string): SocketClass {
-  const Class = options.WebSocket ?? globalThis.WebSocket;
-  if (typeof Class !== "function")
-    throw new Error(`there is no WebSocket here: pass that of the package ws as ${example}`);
+export function socketClass(options: Record<string, unknown>): SocketClass {
+  const Class = options.WebSocket ?? WebSocket;
+  if (typeof Class !== "function") throw new TypeError(`WebSocket must be a class, got ${describe(Class)}`);
   return Class as SocketClass;
 }
 

@@ -54,7 +54,7 @@ export function decodeSignaling(packet: Uint8Array): SignalingMessage | undefine
 
 /** Encodes an invitation or its answer as one line that a user can copy. */
 export function encodeInvitation(message: SignalingMessage): string {
-  return PREFIX + btoa(String.fromCharCode(...encodeSignaling(message)));
+  return PREFIX + encodeSignaling(message).toBase64();
 }
 
 /**
@@ -64,7 +64,7 @@ export function encodeInvitation(message: SignalingMessage): string {
 export function decodeInvitation(text: string): SignalingMessage | undefined {
   const line = text.replace(/\s/g, "");
   try {
-    const bytes = Uint8Array.from(atob(line.slice(PREFIX.length)), (byte) => byte.charCodeAt(0));
+    const bytes = Uint8Array.fromBase64(line.slice(PREFIX.length));
     return line.startsWith(PREFIX) ? decodeSignaling(bytes) : undefined;
   } catch {
     return undefined;

@@ -86,7 +86,7 @@ function explain(dialers: readonly Dialer[], wasConnected: boolean): Offline {
 export function webSocket(url: Address | readonly Address[], options: WebSocketOptions = {}): Transport {
   const urls = [url].flat().flatMap<Address>((it) => (typeof it === "function" ? it : addresses([it], "url")));
   if (urls.length === 0) throw new TypeError("webSocket needs the address of a relay, such as ws://localhost:8080");
-  const Class = socketClass(object(options, "the second argument"), "webSocket(url, { WebSocket })");
+  const Class = socketClass(object(options, "the second argument"));
   warnOfUnknown("webSocket", options, ["WebSocket"]);
   let routes = new Routes();
   let dialers: Dialer[] = [];
