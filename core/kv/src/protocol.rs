@@ -148,7 +148,7 @@ pub(crate) struct NodeIdentity {
     pub(crate) incarnation: u64,
     /// The cluster ID. `None` until the node has applied the first membership entry.
     pub(crate) cluster_id: Option<u64>,
-    /// Always `false`. Rolling upgrade from 0.1.12: that release decodes this field, and more follows it in the frame.
+    /// Always `false`, and never used. Written for 0.1.13: that release decodes the rest of the frame by position.
     pub(crate) keeps_old_format: bool,
 }
 

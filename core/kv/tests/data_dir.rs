@@ -1,7 +1,6 @@
 //! The directory of a store: a power failure leaves a new one in place, and users learn when a restart would empty it.
 #![cfg(target_os = "linux")]
 
-use std::fs;
 use std::mem::MaybeUninit;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -62,38 +61,10 @@ fn users_learn_that_a_store_is_in_memory() {
 }
 
 #[test]
-fn cluster_uses_the_working_directory_and_asks_before_it_leaves_old_stores_behind() {
-    let [temporary, first, second] = [(); 3].map(|()| tempfile::tempdir().unwrap());
-    let run = |command: &mut Command, working: &Path| {
-        let output = command
-            .env("TMPDIR", temporary.path())
-            .current_dir(working)
-            .output()
-            .unwrap();
-        (
-            output.status.code(),
-            String::from_utf8(output.stderr).unwrap(),
-        )
-    };
-    let cluster = || kv(&["cluster", "--port", "0", "--seconds", "1"]);
-    let has_store = |dir: &Path| dir.join("raftbare-kv-cluster/node-1.redb").exists();
-
-    let old = temporary.path().join("raftbare-kv");
-    fs::create_dir_all(old.join("node-1.store")).unwrap();
-    fs::write(old.join("node-1.log"), "").unwrap();
-    assert_eq!(run(&mut cluster(), first.path()).0, Some(0));
-    assert!(has_store(first.path()));
-
-    fs::remove_dir(old.join("node-1.store")).unwrap();
-    start_and_stop(&old);
-    assert_eq!(run(&mut cluster(), first.path()).0, Some(0));
-    let (code, error) = run(&mut cluster(), second.path());
-    assert_eq!(code, Some(2), "{error}");
-    let commands = Vec::from_iter(error.lines().filter_map(|line| line.strip_prefix("  ")));
-    let [resume, afresh] = commands.try_into().unwrap();
-    let paste = |line| run(Command::new("sh").args(["-c", line]), second.path()).0;
-    assert_eq!(paste(resume), Some(0));
-    assert!(old.join("node-2.log").exists() && !has_store(second.path()));
-    assert_eq!(paste(afresh), Some(0));
-    assert!(has_store(second.path()));
+fn cluster_keeps_its_stores_in_the_working_directory() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut cluster = kv(&["cluster", "--port", "0", "--seconds", "1"]);
+    let output = cluster.current_dir(&dir).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    assert!(dir.path().join("raftbare-kv-cluster/node-1.redb").exists());
 }

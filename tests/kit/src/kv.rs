@@ -16,7 +16,7 @@ pub use workload::Workload;
 
 use crate::wait;
 
-/// Returns the command that runs a server until its standard input closes. All released binaries accept it.
+/// Returns the command that runs a server until its standard input closes.
 pub fn serve(
     binary: impl AsRef<OsStr>,
     id: u64,
@@ -31,16 +31,9 @@ pub fn serve(
 }
 
 /// Creates a cluster of `voters` at node `id`, unless that node has been started or initialized before.
-///
-/// Returns the flags that `serve` then needs: releases up to 0.1.12 have no `init`.
-pub fn init(
-    binary: impl AsRef<OsStr>,
-    id: u64,
-    voters: &BTreeMap<u64, String>,
-    dir: &Path,
-) -> Vec<String> {
+pub fn init(binary: impl AsRef<OsStr>, id: u64, voters: &BTreeMap<u64, String>, dir: &Path) {
     if dir.join(format!("node-{id}.redb")).exists() {
-        return Vec::new();
+        return;
     }
     let mut command = Command::new(binary);
     command.args(["init", "--id", &id.to_string(), "--peers", &peers(voters)]);
@@ -49,14 +42,7 @@ pub fn init(
         .arg(dir)
         .output()
         .expect("the binary starts");
-    if String::from_utf8_lossy(&output.stderr).contains("unrecognized subcommand") {
-        return voters
-            .keys()
-            .map(|id| format!("--create-cluster={id}"))
-            .collect();
-    }
     assert!(output.status.success(), "{output:?}");
-    Vec::new()
 }
 
 /// Returns the value of `--peers`.

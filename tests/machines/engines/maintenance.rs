@@ -81,10 +81,9 @@ fn after_announcements(checksum: u8, accuses: bool, digest: &[u8]) -> Consistenc
 
 #[test]
 fn only_a_digest_shows_a_difference_and_either_hash_shows_equality() {
-    // Release 0.1.12 sends no digest, and judges by checksums.
     for (checksum, accuses, digest, equal_at, diverged_at) in [
-        (2, true, &[][..], 0, None),
-        (1, false, &[], 10, None),
+        (2, false, &[0][..], 0, None),
+        (1, false, &[0], 10, None),
         (2, false, &[1, 1], 10, None),
         (1, false, &[1, 2], 10, None),
         (2, false, &[1, 2], 0, Some(10)),

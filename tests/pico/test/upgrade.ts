@@ -3,8 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "../src/cluster.js";
 import { image, imageFile } from "./image.js";
-import { play, playOn } from "./play.js";
-import { bootFrom } from "./released.js";
+import { play } from "./play.js";
 
 const OLD = "RAFTBARE_OLD_LIGHTS_UF2";
 const upgrade = (id: number): string => `install ${id} "${imageFile("RAFTBARE_LIGHTS_UF2")}"`;
@@ -44,22 +43,6 @@ test("a service is upgraded and rolled back under writes", () => {
     expect all "* cluster ID"
     expect all "members 1 2 3 healthy"`;
   play(OLD, 3, script);
-});
-
-test("the last release reads a store that has a commit index and no cluster ID", () => {
-  const cluster = new Cluster(image("RAFTBARE_LIGHTS_UF2"), 3, 1);
-  bootFrom(cluster, "dead-member", [1, 3]);
-  const script = `kill 2
-    expect 1 GP15 high
-    wait 2 s
-    kill 3
-    ${rollBack(1)}
-    type 1 get stale
-    expect 1 "ok on (stale)"
-    start 3
-    expect 1 GP15 high
-    ${blink(1)}`;
-  playOn(cluster, script);
 });
 
 test("the settings firmware is upgraded under writes", () => {

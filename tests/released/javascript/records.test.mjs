@@ -1,5 +1,5 @@
-// Members of the last release, which record no state and compare it in another way, beside today's. See `bundle.mjs`.
-import { RECORD_KEY, REFUSAL, asMap, ids, list, priced, rolling, scenario, until, wait } from "../deployments.mjs";
+// Members of the last release beside today's. See `bundle.mjs`.
+import { REFUSAL, asMap, ids, list, priced, rolling, scenario, until, wait } from "../deployments.mjs";
 import assert from "node:assert/strict";
 import { Rejection, Service } from "raftbare/service";
 import * as released from "./released-service.mjs";
@@ -64,17 +64,9 @@ scenario("a store with a name returns to the release, and comes back", async (si
   assert.deepEqual((await site.member("server", priced(2))).state, [2, 4, 6]);
 });
 
-scenario("a static node returns to the release with the step of the manual", async (site) => {
+scenario("static nodes return to the release", async (site) => {
   const three = await site.three(list, ["a"]);
-  await assert.rejects(three.restart(1, list, OLD), { detail: "outdated" });
-  for (const id of ids) {
-    await three.at(id).stop();
-    const store = site.disk(id).store();
-    await store.open();
-    await store.write(new Map([[RECORD_KEY, undefined]]));
-    await store.close();
-    await three.restart(id, list, OLD);
-  }
+  for (const id of ids) await three.restart(id, list, OLD);
   assert.deepEqual(await three.at(1).write("b"), ["a", "b"]);
 });
 
@@ -132,7 +124,7 @@ for (const [name, stamp] of Object.entries({
     `servers whose \`apply\` has made ${name} under the release keep starting, with the state that they had`,
     async (site, t) => {
       const machine = { initial: [], apply: (items, text) => [...items, { text, stamp: stamp() }] };
-      const three = await site.three(machine, ["a"], OLD);
+      const three = await site.three({ ...machine, rejectOnError: false }, ["a"], OLD);
       await three.roll(machine);
       await wait(1_000);
       const before = await three.states();

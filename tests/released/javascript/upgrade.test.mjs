@@ -13,7 +13,6 @@ import * as released from "./released-service.mjs";
 const RELEASES = { released, today };
 /** A node takes a snapshot after 16 MiB at the latest, and keeps 1 MiB of the log. So it drops some of these commands. */
 const BEYOND_LOG = 1_200;
-const RECORD_KEY = -1_002;
 const PADDING = " ".repeat(15_000);
 
 /** The store and the process of a member. */
@@ -95,8 +94,6 @@ class Cluster {
     };
     const machine = { initial: [], apply };
     const options = { ...identity, machine, store: member.disk.store(), transport: this.#transport(member) };
-    // The rollback of a static node needs this step of `docs/reference/formats.md`.
-    if (release === "released" && this.#kind === "firstNodes") member.disk.rows.delete(RECORD_KEY);
     member.release = release;
     member.applied = applied;
     member.service = await ended(RELEASES[release].Service.start(options));

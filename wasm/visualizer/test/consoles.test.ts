@@ -86,9 +86,3 @@ test("a follower alone names its leader, and loses its role when it no longer an
   playback.seek(playback.length);
   expect(playback.moment.unknown!.roles).toContain(2);
 });
-
-test("a service of 0.1.12 gets no term", () => {
-  const board = new BoardConsole();
-  board.push(serviceStatus("", FOLLOWER), 0);
-  expect([board.lacksTerm, shownRow(serviceStatus("", FOLLOWER))]).toEqual([true, "2 unknown; not recorded; ?"]);
-});

@@ -55,8 +55,6 @@ pub(crate) fn counter(example: &mut Command) -> Result<()> {
         fs::remove_dir_all(&stores)?;
     }
     fs::create_dir_all(&stores)?;
-    // The example of release 0.1.12 keeps its stores in the temporary directory, which Windows reads from `TMP`.
-    example.env("TMPDIR", &stores).env("TMP", &stores);
     example.current_dir(&stores);
     let output = run_and_read(example.arg("--new"))?;
     let counts: Vec<_> = output

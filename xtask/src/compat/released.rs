@@ -26,7 +26,6 @@ mod runtime;
 mod semver;
 mod servers;
 mod sources;
-mod upgrade_steps;
 mod versions;
 
 use crate::util::workspace::cargo_build;

@@ -33,7 +33,7 @@ impl Servers {
         let addresses = &self.processes.addresses;
         let mut command = kv::serve(&self.binary, id, addresses, self.processes.dir());
         if id == 1 {
-            command.args(kv::init(&self.binary, id, addresses, self.processes.dir()));
+            kv::init(&self.binary, id, addresses, self.processes.dir());
         }
         if let Some(devices) = &self.devices {
             command.arg(format!("--witness=3={}", devices[id as usize - 1]));

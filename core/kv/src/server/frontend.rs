@@ -23,7 +23,8 @@ use crate::v1::Machine;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Why a peer is refused whose handshake ends before that of the service.
-const TOO_OLD: &str = "runs raftbare before 0.1.5: stop it, and upgrade it";
+const TOO_OLD: &str =
+    "runs raftbare before 0.1.13: stop it, and upgrade it as in docs/guides/earlier-releases.md";
 
 /// The start of a peer's handshake: both node IDs, the protocol version, and the initial voters. The service's handshake
 /// follows.

@@ -111,7 +111,7 @@ impl Observer {
                 return Ok(match error.kind() {
                     ErrorKind::InvalidData => Answer::Stranger(error.to_string()),
                     ErrorKind::UnexpectedEof => Answer::Silent(
-                        "it closes the connection, as a proxy or raftbare before 0.1.5 does".into(),
+                        "it closes the connection, as a proxy does whose server is down".into(),
                     ),
                     _ => Answer::Silent(error.to_string()),
                 });

@@ -1,6 +1,6 @@
 //! Stops a node that may have the last copy of acknowledged writes, and keeps it stopped.
 //!
-//! The replica seals its log, but not a database beside it, and release 0.1.12 ignores the seal. So the node stops at once, and writes
+//! The replica seals its log, but not a database beside it. So the node stops at once, and writes
 //! a marker beside that of a [removal](super::removal): the empty file `store/last-copy`, or `node-ID.last-copy`. Only `recover`
 //! deletes it.
 

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, copy, sink};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -84,7 +84,9 @@ impl Hello {
 /// The response to [`Hello`].
 pub(crate) type Welcome = Result<PeerInfo, Refusal>;
 
-/// The rest of a handshake frame. New fields go at the end, because each release ignores trailing bytes.
+/// The rest of a handshake frame. The frames of releases before 0.1.13 end early, which makes them [`Refusal::TooOld`].
+///
+/// Each release ignores trailing bytes, so a new field goes at the end. It must be optional while the last release lacks it.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Details {
     /// See [`SERVICE_NAME`](crate::StateMachine::SERVICE_NAME).
@@ -100,13 +102,10 @@ pub(crate) struct Details {
     /// The [`VERSION`](crate::StateMachine::VERSION) of the sender's binary. Only sent by and to clients.
     pub(crate) version: Option<u32>,
     /// The sender's release of raftbare, so that a later release can refuse by number.
-    #[serde(deserialize_with = "empty_if_missing")]
     pub(crate) release: String,
     /// The encoded [types of the commands](crate::protocol::command_types). Only sent by clients.
-    #[serde(deserialize_with = "empty_if_missing")]
     pub(crate) command_types: Vec<u8>,
     /// With [`Survey::Empty`]: whether `init` may bootstrap a cluster with this node, because no existing cluster claims it.
-    #[serde(deserialize_with = "empty_if_missing")]
     pub(crate) accepts_init: bool,
 }
 
@@ -123,13 +122,6 @@ impl Default for Details {
             accepts_init: false,
         }
     }
-}
-
-/// Rolling upgrade from 0.1.12: the details of that release end before the fields that use this.
-fn empty_if_missing<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(
-    from: D,
-) -> Result<T, D::Error> {
-    Ok(T::deserialize(from).unwrap_or_default())
 }
 
 /// A new connection, with the handshake response of the other end.
@@ -241,20 +233,30 @@ mod tests {
     /// `Hello::Client`, for the service "s" in version 7.
     const HELLO_OF_0_1_12: [u8; 8] = [0, 1, b's', 0, 0, 0, 1, 7];
 
-    #[test]
-    fn the_release_follows_the_handshake_of_0_1_12() {
-        let (_, details) = decode_hello(&HELLO_OF_0_1_12).unwrap();
-        assert_eq!((details.version, &*details.release), (Some(7), ""));
-        assert!(details.command_types.is_empty());
+    /// A response that accepts a connection: node 1 has the store 2, and runs the service "s".
+    const WELCOME_OF_0_1_12: [u8; 12] = [0, 1, 0, 2, 0, 0, 1, b's', 0, 0, 0, 0];
+    /// The fields that 0.1.13 appends to both.
+    const END_OF_0_1_13: &[u8] = b"\x060.1.13\0\0";
 
-        let own = Details {
-            service: "s".into(),
-            version: Some(7),
-            ..Details::default()
-        };
-        let frame = encode(&(Hello::Client, own));
-        assert!(frame.starts_with(&HELLO_OF_0_1_12));
-        let (_, details) = decode_hello(&frame).unwrap();
-        assert_eq!(details.release, env!("CARGO_PKG_VERSION"));
+    #[test]
+    fn a_handshake_of_0_1_12_is_refused_with_the_upgrade_step() {
+        for error in [
+            decode_hello(&HELLO_OF_0_1_12).unwrap_err(),
+            decode_welcome(&WELCOME_OF_0_1_12).unwrap_err(),
+        ] {
+            let text = error.to_string();
+            assert!(
+                text.contains("before 0.1.13: stop it, and upgrade it"),
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_handshake_of_0_1_13_is_accepted() {
+        let (_, details) = decode_hello(&[&HELLO_OF_0_1_12, END_OF_0_1_13].concat()).unwrap();
+        assert_eq!((details.version, &*details.release), (Some(7), "0.1.13"));
+        let (welcome, _) = decode_welcome(&[&WELCOME_OF_0_1_12, END_OF_0_1_13].concat()).unwrap();
+        assert_eq!(welcome.unwrap().store, 2);
     }
 }

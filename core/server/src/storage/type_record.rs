@@ -1,6 +1,6 @@
 //! [`TypeRecord`]: the types with which the log and the snapshot of a store were written.
 //!
-//! The store's file `types` has the record as JSON. It counts only while the file [`SEAL`] exists.
+//! The store's file `types` has the record as JSON.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -19,11 +19,8 @@ use crate::{Stop, StopKind};
 
 const FILE: &str = "types";
 
-/// The file whose presence says that the record is up to date.
-///
-/// After a rollback, a release before 0.1.8 can run with other types without updating the record. Those releases delete the
-/// markers of old panics when they start, so this file is named like one: if it is missing, the record may be stale. No real
-/// marker has this name, because no command has the index 0.
+/// Written for 0.1.13: that release ignores the record without this file. It is named like the marker of a panic, but no command
+/// has the index 0.
 pub(crate) const SEAL: &str = "panicked-0";
 const SEAL_TEXT: &str =
     "Nothing has panicked. This file shows that the file `types` is up to date.";
@@ -148,10 +145,7 @@ fn snapshot_version(store: &LogStore, len: u64) -> Result<u32, StoreError> {
 
 impl TypeRecord {
     fn read(store: &Path) -> Result<Self, Stop> {
-        match store.join(SEAL).exists() {
-            true => read_record(&store.join(FILE)),
-            false => Ok(Self::default()),
-        }
+        read_record(&store.join(FILE))
     }
 
     /// The caller must hold the store's lock.

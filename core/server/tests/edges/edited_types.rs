@@ -162,14 +162,18 @@ async fn a_binary_that_cannot_decode_the_snapshot_leaves_no_record() {
 }
 
 #[tokio::test]
-async fn a_missing_or_outdated_record_is_replaced() {
-    // A start of release 0.1.7 deletes the second file.
-    for file in ["store/types", "store/panicked-0"] {
-        let Deployed { log, state, .. } = &deploy().await;
-        fs::remove_file(log.join(file)).unwrap();
-        assert_eq!(&run::<reused_names::Shop>(log, "").await.unwrap(), state);
-        assert_refused::<first::Shop>(log, "", &["has moved"]).await;
-    }
+async fn a_missing_record_is_replaced() {
+    let Deployed { log, state, .. } = &deploy().await;
+    fs::remove_file(log.join("store/types")).unwrap();
+    assert_eq!(&run::<reused_names::Shop>(log, "").await.unwrap(), state);
+    assert_refused::<first::Shop>(log, "", &["has moved"]).await;
+}
+
+#[tokio::test]
+async fn the_file_that_0_1_13_needs_beside_the_record_is_written_but_not_read() {
+    let Deployed { log, .. } = &deploy().await;
+    fs::remove_file(log.join("store/panicked-0")).unwrap();
+    assert_refused::<reused_names::Shop>(log, "", &["has moved"]).await;
 }
 
 #[tokio::test]

@@ -3,11 +3,12 @@
 use std::fmt::{Debug, Display};
 use std::marker::PhantomData;
 
-use raftbare_server::internal::frames::{read_frame, write_value};
+use raftbare_kit::log::logged;
+use raftbare_server::internal::frames::{read_frame, write_frame, write_value};
 use raftbare_server::{Client, Context, Error, StateMachine, restore};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
 
 use crate::numbers::{Numbers, agree, prepared, push, running};
 
@@ -137,4 +138,18 @@ async fn a_client_notices_the_port_of_the_key_value_server() {
     let refused = Client::<Numbers>::open([address]).await;
     assert!(matches!(refused, Err(Error::Invalid(_))), "{refused:?}");
     assert_refused(refused, "another kind of program");
+}
+
+#[tokio::test]
+async fn a_node_of_0_1_12_is_refused_with_the_upgrade_step() {
+    /// Node 2, whose store has the ID 7, dials node 1. Its details end after the version.
+    const HELLO: [u8; 12] = [2, 1, 2, 0, 7, 0, 0, 0, 0, 0, 0, 0];
+    let mut cluster = prepared(2);
+    cluster.start(1).await;
+    let mut stream = TcpStream::connect(cluster.address(1)).await.unwrap();
+    write_frame(&mut stream, &HELLO, 100).await.unwrap();
+    let response = read_frame(&mut stream, 100).await.unwrap();
+    assert_eq!(response[0], 1, "the response is not `Err`");
+    read_frame(&mut stream, 100).await.unwrap_err();
+    logged("runs raftbare before 0.1.13: stop it, and upgrade it").await;
 }

@@ -12,16 +12,13 @@ use raftbare::{NodeId, Term};
 
 use super::Engine;
 use super::frame::Frame;
-use super::reports::{Checksum, Report};
+use super::reports::Report;
 use crate::driver::Fault;
 use crate::raw::RawMachine;
 use crate::state::entry::Entry;
 
 /// How often a node asks the servers whose hashes it needs.
 const POLL_MS: u64 = 1_000;
-/// Stands for "no checksum" in a report that follows hashes. Rolling upgrade from 0.1.12: if the hashes are lost,
-/// a leader with that release would otherwise run the first steps of a new cluster before the upgrade.
-const FOLLOWS_HASHES: Checksum = Checksum { index: 0, value: 1 };
 
 /// The hash of one migration step.
 pub type StepHash = [u8; 4];
@@ -222,8 +219,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         migrations.filter(|_| M::is_external_raw())
     }
 
-    /// Sends the hashes that precede this report. Returns the report as it must be sent.
-    pub(super) fn announce_steps(&mut self, to: NodeId, mut report: Report) -> Report {
+    /// Sends the hashes that precede each report.
+    pub(super) fn announce_steps(&mut self, to: NodeId) {
         if let Some(migrations) = self.migrations() {
             let bytes = [
                 &migrations.library.to_le_bytes(),
@@ -231,16 +228,7 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             ]
             .concat();
             self.send(to, &Frame::StepHashes(&bytes));
-            if report.finalized == 0 {
-                report.checksum = FOLLOWS_HASHES;
-            }
-            // Rolling upgrade from 0.1.12: that release reports a mismatch if the hashes are lost,
-            // and the report has a new version.
-            if let (finalized @ 1.., None) = (self.finalized_version(), report.stall) {
-                report.version = report.version.min(finalized);
-            }
         }
-        report
     }
 
     pub(super) fn on_step_hashes(&mut self, from: NodeId, bytes: &[u8]) {

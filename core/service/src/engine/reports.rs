@@ -100,8 +100,6 @@ impl Report {
             self.skip_request = 0;
             self.version = u32::from_le_bytes(version);
             self.flags = Flags(flags);
-            // Rolling upgrade from 0.1.12: that release sets this bit while it holds an upgrade.
-            self.checksum.index &= !Self::NO_INDEX;
         }
     }
 }

@@ -197,7 +197,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
     }
 
     pub(super) fn report_to(&mut self, to: NodeId, wants_reply: bool) {
-        let mut report = self.announce_steps(to, self.report());
+        self.announce_steps(to);
+        let mut report = self.report();
         report.pack();
         self.send(
             to,

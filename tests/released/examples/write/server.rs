@@ -65,8 +65,8 @@ async fn alone_under_load(programs: &Programs, to: &Path) -> Result<()> {
 async fn members(programs: &Programs, to: &Path) -> Result<()> {
     let mut nodes = Nodes::new(programs, 5, &["--snapshot-after", "40"]);
     nodes.bootstrap(&[1, 2, 3]);
-    nodes.start(2, &[]);
-    nodes.start(3, &[]);
+    nodes.start(2);
+    nodes.start(3);
     let mut client = nodes.client();
     for (number, letter) in ('a'..='l').enumerate() {
         let value = letter.to_string().repeat(1_500);
@@ -77,7 +77,7 @@ async fn members(programs: &Programs, to: &Path) -> Result<()> {
         client.write(put("count", &number.to_string())).await?;
     }
     // The leader has compacted its log, so node 4 gets the snapshot.
-    nodes.start(4, &[]);
+    nodes.start(4);
     client.add_node(4, &nodes.processes.addresses[&4]).await?;
     client.remove_node(2).await?;
     // Node 5 does not run, and so is not a voter in the end.
@@ -95,7 +95,7 @@ async fn members(programs: &Programs, to: &Path) -> Result<()> {
     nodes.processes[4].shut_down();
     nodes.save_fixture(4, to, "joined-and-stopped")?;
     client.transfer_leadership(1).await?;
-    nodes.start(4, &[]);
+    nodes.start(4);
     nodes.kill_under_load(1).await?;
     nodes.save_fixture(1, to, "leader-killed")?;
     client.write(put("count", "last")).await?;
@@ -108,7 +108,7 @@ pub(crate) async fn record(programs: &Programs, directory: &Path) -> Result<()> 
     let file = directory.join("recordings/server.jsonl");
     let mut nodes = Nodes::new(programs, 3, &["--record"]);
     for id in [3, 2] {
-        nodes.start(id, &[]);
+        nodes.start(id);
     }
     nodes.bootstrap(&[1, 2, 3]);
     let mut client = nodes.client();
@@ -144,15 +144,15 @@ impl<'a> Nodes<'a> {
     fn bootstrap(&mut self, voters: &[u64]) {
         let mut addresses = self.processes.addresses.clone();
         addresses.retain(|id, _| voters.contains(id));
-        let flags = kv::init(&self.programs.kv, 1, &addresses, self.processes.dir());
-        self.start(1, &flags);
+        kv::init(&self.programs.kv, 1, &addresses, self.processes.dir());
+        self.start(1);
     }
 
-    fn start(&mut self, id: u64, arguments: &[String]) {
+    fn start(&mut self, id: u64) {
         let addresses = &self.processes.addresses;
         let dir = self.processes.dir();
         let mut serve = kv::serve(&self.programs.kv, id, addresses, dir);
-        serve.args(self.arguments).args(arguments);
+        serve.args(self.arguments);
         self.processes.start(id, &mut serve);
     }
 

@@ -6,29 +6,12 @@ use crate::nodes::Nodes;
 use crate::versions::BOTH_ORDERS;
 use crate::versions::Version::{Released, Today};
 
+/// Replaces one node after the other under load. Both versions lead.
 #[tokio::test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 async fn a_cluster_is_upgraded_and_rolled_back() {
-    let nodes = Nodes::start(&[Released; 3]);
+    let mut nodes = Nodes::start(&[Released; 3]);
     nodes.expect_new_format().await;
-    upgrade_and_roll_back(nodes).await;
-}
-
-#[tokio::test]
-#[ignore = "needs the released servers: run `cargo xtask released`"]
-async fn a_cluster_in_the_old_format_is_upgraded_and_rolled_back() {
-    upgrade_and_roll_back(Nodes::start_with(&[Released; 3], &["--keep-old-format"])).await;
-}
-
-/// Each node is registered while it has a redb file, so its store ID must survive the conversions.
-#[tokio::test]
-#[ignore = "needs the released servers: run `cargo xtask released`"]
-async fn a_cluster_with_redb_files_is_upgraded_and_rolled_back() {
-    upgrade_and_roll_back(Nodes::start_with(&[Released; 3], &["--store=redb"])).await;
-}
-
-/// Replaces one node after the other under load. Both versions lead.
-async fn upgrade_and_roll_back(mut nodes: Nodes) {
     let retried = RetriedWrite::write(&nodes).await;
     let clients = Clients::start(&nodes);
     for (id, end, version, leaders) in [

@@ -23,8 +23,6 @@ pub(crate) enum End {
 
 pub(crate) struct Nodes {
     pub(crate) processes: Processes,
-    /// More flags for the nodes that run the last release.
-    released_flags: &'static [&'static str],
 }
 
 impl Nodes {
@@ -32,21 +30,12 @@ impl Nodes {
     pub(crate) fn stopped(count: u64) -> Self {
         Self {
             processes: Processes::new(count),
-            released_flags: &[],
         }
     }
 
     /// Bootstraps a cluster with one node per version. Node IDs start at 1.
     pub(crate) fn start(versions: &[Version]) -> Self {
-        Self::start_with(versions, &[])
-    }
-
-    pub(crate) fn start_with(
-        versions: &[Version],
-        released_flags: &'static [&'static str],
-    ) -> Self {
         let mut nodes = Self::stopped(versions.len() as u64);
-        nodes.released_flags = released_flags;
         for (id, &version) in (1..).zip(versions) {
             nodes.start_node(id, version);
         }
@@ -79,15 +68,7 @@ impl Nodes {
         let mut command = kv::serve(version.program("KV"), id, addresses, self.processes.dir());
         command.args(["--snapshot-after", "100"]);
         if id == 1 {
-            command.args(kv::init(
-                version.program("KV"),
-                id,
-                addresses,
-                self.processes.dir(),
-            ));
-        }
-        if version == Version::Released {
-            command.args(self.released_flags);
+            kv::init(version.program("KV"), id, addresses, self.processes.dir());
         }
         self.processes.start(id, &mut command);
     }

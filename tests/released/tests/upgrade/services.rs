@@ -1,11 +1,6 @@
 //! Nodes and clients of the released `raftbare-server` beside today's.
 
-use std::thread;
-
-use raftbare_kit::wait;
-
-use crate::stored::databases::{APART, APART_SUM, APART_UNACKNOWLEDGED};
-use crate::sum::{CHECKSUM_PERIOD, Cluster, ask, expect_healthy};
+use crate::sum::{Cluster, ask, expect_healthy};
 use crate::versions::BOTH_ORDERS;
 use crate::versions::Version::{self, Released, Today};
 
@@ -159,26 +154,6 @@ fn a_database_is_upgraded_together_with_a_new_step() {
         cluster.expect_progress(&mut nodes);
     }
     cluster.expect_ctl(Today, "status --json --dir 1", 0, "\"version\": 3");
-    cluster.expect_no_divergence(&mut nodes);
-}
-
-/// The last release can keep a database of 0.1.4 in format 1. Today's leader ends that format despite the hold.
-#[test]
-#[ignore = "needs the released servers: run `cargo xtask released`"]
-fn a_database_that_is_held_in_format_1_is_upgraded() {
-    let mut cluster = Cluster::with_sqlite().with_files(APART, APART_SUM);
-    let mut nodes = [1, 2, 3].map(|id| cluster.start_as(Released, "hold", id, 3));
-    cluster.settle(&mut nodes[0], APART_UNACKNOWLEDGED);
-    assert!(!cluster.has_format_2(&mut nodes[0]));
-    for id in [2, 3, 1] {
-        nodes[id - 1].kill();
-        nodes[id - 1] = cluster.start_as(Today, "hold", id, 3);
-        thread::sleep(CHECKSUM_PERIOD);
-        cluster.expect_progress(&mut nodes);
-    }
-    wait::blocking("the database has format 2", || {
-        cluster.has_format_2(&mut nodes[0]).then_some(())
-    });
     cluster.expect_no_divergence(&mut nodes);
 }
 

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use crate::versions::Version;
 
 /// A database computes a checksum at the first command of each such period.
-pub(crate) const CHECKSUM_PERIOD: Duration = Duration::from_secs(1);
+const CHECKSUM_PERIOD: Duration = Duration::from_secs(1);
 
 /// The directory and the addresses for the nodes 1 to 4, and the sum that they must have.
 pub(crate) struct Cluster {
@@ -47,16 +47,12 @@ impl Cluster {
         Self { sum, ..self }
     }
 
-    pub(crate) fn address(&self, id: usize) -> &str {
-        &self.addresses[id - 1]
-    }
-
     /// Starts or restarts one of the first `count` nodes.
     pub(crate) fn start_initial(&self, version: Version, id: usize, count: usize) -> Process {
         self.start_as(version, "found", id, count)
     }
 
-    /// Like [`start_initial`](Self::start_initial), with other first arguments, such as `hold`.
+    /// Like [`start_initial`](Self::start_initial), with other first arguments, such as `peers`.
     pub(crate) fn start_as(
         &self,
         version: Version,

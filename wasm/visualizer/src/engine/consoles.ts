@@ -24,8 +24,6 @@ function position(text: string): Position {
  * role, term and leader in response to `status`. The messages to other boards are not visible.
  */
 export class BoardConsole {
-  /** Rolling upgrade from 0.1.12: whether the board is a service whose status lacks the term. */
-  lacksTerm = false;
   /** The term and the leader in the status that a service is printing. */
   #service: { readonly term: number; readonly leader: number | undefined } | undefined;
   #rest = "";
@@ -90,7 +88,6 @@ export class BoardConsole {
     const [, reason] = /^ok (waiting for its cluster.*|opening its store|stopped|removed)$/.exec(line) ?? [];
     const event = { at, node, to: undefined, now: undefined };
     if (role === undefined && reason === undefined) return [];
-    this.lacksTerm = role !== undefined && this.#service === undefined;
     const shown = reason ?? "running";
     const wasRunning = this.#isUp && this.#shown === "running";
     const isChanged = !this.#isUp || shown !== this.#shown;

@@ -29,8 +29,6 @@ const RECONNECT_MS = 1_000;
 
 const SILENT =
   "The board does not answer “status”. Choose the port of its console. Your own firmware must run Service::console there.";
-const LACKS_TERM =
-  "This board's status has no term, so its role cannot be shown. Build its firmware with raftbare 0.1.13 or later.";
 
 let live: Live | undefined;
 /** How many boards are connected. */
@@ -86,7 +84,7 @@ async function read(port: SerialPort, board: BoardConsole): Promise<void> {
   const openedAt = performance.now();
   const timer = setInterval(() => {
     const isSilent = !board.isKnown && performance.now() > openedAt + SILENCE_MS;
-    if (isSilent || board.lacksTerm) message.value = isSilent ? SILENT : LACKS_TERM;
+    if (isSilent) message.value = SILENT;
     if (isSilent || (live !== undefined && !isShown())) void reader.cancel();
     else writeLine("status").catch(() => {});
   }, POLL_MS);

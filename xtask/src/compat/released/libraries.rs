@@ -9,9 +9,6 @@ use std::{
     process::Command,
 };
 
-/// A part of the ID of a package, in the version that the released guides ask for, which is not the newest.
-const PINNED: &str = "#redb@4.";
-
 #[derive(Debug, Default, Clone)]
 pub(super) struct Libraries {
     /// The file of each library, by the name that programs use.
@@ -90,13 +87,12 @@ fn library(message: &Value) -> Option<PathBuf> {
     Some(Path::new(file(".rmeta").unwrap_or(rlib)).with_extension("rlib"))
 }
 
-/// Orders libraries of the same name. Programs get the [`PINNED`] or else the newest version, and not the copy for
+/// Orders libraries of the same name. Programs get the newest version, and not the copy for
 /// build scripts, which has fewer features.
-fn preference(message: &Value) -> (bool, Vec<u64>, usize) {
+fn preference(message: &Value) -> (Vec<u64>, usize) {
     let id = message["package_id"].as_str().unwrap_or_default();
     let version = id.rsplit(['#', '@']).next().unwrap_or_default();
     (
-        id.contains(PINNED),
         version
             .split('.')
             .map_while(|part| part.parse().ok())

@@ -3,7 +3,6 @@
 
 use super::{
     sources::{change, emptied, read},
-    upgrade_steps::upgrade_javascript,
     versions::NEWEST,
 };
 use crate::{
@@ -128,7 +127,6 @@ fn install(sources: &Path, packed: &Path) -> Result<PathBuf> {
     let installed = directory.join("node_modules/raftbare");
     fs::copy(js.join("README.md"), installed.join("README.md"))?;
     copy(&js.join("examples"), &emptied(installed.join("examples"))?)?;
-    upgrade_javascript(&directory)?;
     Ok(directory)
 }
 

@@ -3,7 +3,6 @@
 use super::{
     compiler::{Compiler, Output},
     sources::{code, emptied, read},
-    upgrade_steps::upgraded_sources,
     versions::NEWEST,
 };
 use crate::{
@@ -100,7 +99,7 @@ const TUTORIALS: [(&str, &str); 2] = [
 pub(super) fn test(compiler: &Compiler) -> Result<()> {
     let mut compiler = compiler.clone();
     compiler.enable(&["sqlite", "tls"]);
-    let sources = upgraded_sources()?;
+    let sources = NEWEST.sources()?;
     examples(&compiler, &sources)?;
     without_std(&compiler, &sources)?;
     readmes(&compiler, &sources)?;
@@ -210,12 +209,8 @@ fn build_and_run(
 
 fn run_checked(name: &str, built: &Path, check: Check) -> Result<()> {
     let directory = emptied(NEWEST.directory().join("run"))?;
-    check(
-        program(built)
-            .current_dir(&directory)
-            .env("TMPDIR", &directory),
-    )
-    .with_context(|| format!("`{name}` of version {} fails", NEWEST.version))
+    check(program(built).current_dir(&directory))
+        .with_context(|| format!("`{name}` of version {} fails", NEWEST.version))
 }
 
 /// The path and the code of each block of Rust that names its file.

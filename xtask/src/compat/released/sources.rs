@@ -27,7 +27,7 @@ impl Release {
     }
 
     /// Replaces the contents of a directory by the released tree.
-    pub(super) fn unpack(self, directory: &Path) -> Result<()> {
+    fn unpack(self, directory: &Path) -> Result<()> {
         let Self { version, commit } = self;
         ensure!(
             ask(program("git").args(["cat-file", "-e", commit])).is_some(),

@@ -9,8 +9,8 @@ pub(super) struct Release {
 
 /// `docs/contributing.md` says what else changes with this constant.
 pub(super) const NEWEST: Release = Release {
-    version: "0.1.12",
-    commit: "906272e9c6a62a7dd7c1709d53023ff90d2a0204",
+    version: "0.1.13",
+    commit: "36d1390206bb98cbe2519c5535015d5300ee7e92",
 };
 
 #[cfg(test)]

@@ -29,7 +29,7 @@ pub(crate) enum Refusal {
     Witness,
     /// The other end has no store, and waits for a node ID.
     NoStore,
-    /// The other end runs a release before 0.1.5, which cannot read the entries that a leader appends unasked.
+    /// The other end runs a release before 0.1.13. Only the last release shares a cluster with this one.
     TooOld,
     /// The node would misread the commands of this client. Only a client that has sent its types gets this reason.
     OtherCommands(String),
@@ -97,9 +97,9 @@ impl fmt::Display for Refusal {
             Self::NoStore => f.write_str(
                 "the node at this address has an empty data directory, and waits to join: its log says what it waits for",
             ),
-            Self::TooOld => {
-                f.write_str("the other end runs raftbare before 0.1.5: stop it, and upgrade it")
-            }
+            Self::TooOld => f.write_str(
+                "the other end runs raftbare before 0.1.13: stop it, and upgrade it as in docs/guides/earlier-releases.md",
+            ),
             Self::ClientCertificate => f.write_str(
                 "a certificate that is limited to clientAuth cannot act as a node: use a node's certificate, which also allows serverAuth",
             ),

@@ -15,8 +15,7 @@ use crate::raw::RawMachine;
 
 const PERIOD_MS: u64 = 1_000;
 
-/// The order of the fields is a wire format. The digest for `checksum` follows as an `Option<u64>`.
-/// Later releases can append more.
+/// The order of the fields is a wire format. Later releases can append more.
 #[derive(Serialize, Deserialize)]
 struct Announcement {
     /// The version of the sender's binary.
@@ -31,6 +30,8 @@ struct Announcement {
     receiver_differs_at: Option<Point>,
     /// Whether the sender's state is an unconfirmed copy.
     is_copy: bool,
+    /// The digest of the state that `checksum` describes.
+    digest: Option<u64>,
 }
 
 impl ConsistencyCheck {
@@ -65,9 +66,10 @@ impl ConsistencyCheck {
                     .filter(|it| it.differs && !it.is_unstable)
                     .map(|it| it.at),
                 is_copy: self.own.is_copy,
+                digest,
             };
             let mut bytes = PeerFrame::ANNOUNCEMENT.to_vec();
-            if format::write(&(announcement, digest), &mut bytes).is_ok() {
+            if format::write(&announcement, &mut bytes).is_ok() {
                 engine.frames.push((to, bytes));
             }
         }
@@ -88,19 +90,15 @@ impl ConsistencyCheck {
         let PeerFrame::Announcement(body) = PeerFrame::decode(bytes) else {
             return;
         };
-        let Ok((theirs, rest)) = postcard::take_from_bytes::<Announcement>(body) else {
+        let Ok(theirs) = postcard::from_bytes::<Announcement>(body) else {
             return;
         };
-        let digest = postcard::from_bytes::<Option<u64>>(rest).ok().flatten();
-        // Rolling upgrade from 0.1.12: that release sends no digest, and judges by checksums,
-        // which can differ between equal states.
-        let has_evidence = !(self.uses_digests && rest.is_empty());
         if !engine.replica().node().config().contains(from) {
             return;
         }
         if let Some(at) = theirs
             .receiver_differs_at
-            .filter(|at| has_evidence && *at > self.own.verdict.at)
+            .filter(|at| *at > self.own.verdict.at)
         {
             self.own.verdict.update(at, true);
             self.next_announcement_ms.get_or_insert(0);
@@ -111,7 +109,7 @@ impl ConsistencyCheck {
             .checksum
             .filter(|_| theirs.version == engine.own_version())
         {
-            self.record_member(engine, from, at, self.hashes(value, digest));
+            self.record_member(engine, from, at, self.hashes(value, theirs.digest));
         }
         let verdict = &mut self.members.entry(from).or_default().verdict;
         verdict.is_admitted = theirs.has_diverged;

@@ -7,9 +7,9 @@ use crate::sum::Cluster;
 use crate::versions::Version::Today;
 
 /// Node 3 lacks five `add 0`. Only node 1 has the last write.
-pub(crate) const APART: &str = "0.1.4/clusters/sqlite-apart";
-pub(crate) const APART_SUM: u64 = 150;
-pub(crate) const APART_UNACKNOWLEDGED: u64 = 1_000;
+const APART: &str = "0.1.4/clusters/sqlite-apart";
+const APART_SUM: u64 = 150;
+const APART_UNACKNOWLEDGED: u64 = 1_000;
 
 #[test]
 #[ignore = "needs the servers' binaries: run `cargo xtask released`"]
