@@ -185,7 +185,9 @@ impl<P: Payload> Replica<P> {
     }
 
     /// Returns the reason to refuse a command of this length now, if any.
-    pub(crate) fn refusal(&self, len: usize) -> Option<Refusal> {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn refusal(&self, len: usize) -> Option<Refusal> {
         let options = &self.output.options;
         // An upper bound for the uncommitted entries, which is cheaper than a leader's commit index.
         let unapplied = self

@@ -45,6 +45,13 @@ impl Machine {
     }
 }
 
+/// A copy has no items.
+impl Clone for Machine {
+    fn clone(&self) -> Self {
+        Self::new(self.version)
+    }
+}
+
 impl RawMachine for Machine {
     /// The response is the command's index, so that the proposer can wait until it has applied the command itself.
     fn apply_raw(

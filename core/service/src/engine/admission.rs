@@ -39,6 +39,16 @@ pub trait Admission<M, P> {
         Ok(())
     }
 
+    /// Whether the engine calls [`mark`](Self::mark).
+    const MARKS: bool = false;
+
+    /// Returns a byte to append to an admitted command, with which all nodes learn the outcome of the dry run. In rare cases,
+    /// the log still refuses the command.
+    fn mark(&mut self, proposal: &Proposal<'_, M, P>) -> Option<u8> {
+        let _ = proposal;
+        None
+    }
+
     /// Returns `false` while no command may enter the log. Writes then wait, and do not fail.
     fn is_open(&self) -> bool {
         true
@@ -97,6 +107,29 @@ impl From<Rejection> for Error {
             Rejection::Panics => Self::Panics,
         }
     }
+}
+
+/// Returns the command of a write with its [mark](Admission::mark), if it gets one.
+pub(super) fn mark<M, P: Payload, A: Admission<M, P>>(
+    admission: &mut A,
+    (replica, state): (&Replica<P>, &Replicated<M>),
+    entry: Entry<'_>,
+) -> Option<Vec<u8>> {
+    let (true, Entry::Write { command, .. }) = (A::MARKS, &entry) else {
+        return None;
+    };
+    // A burst repeats refused proposals by the thousand.
+    if replica.refusal(command.len()).is_some() {
+        return None;
+    }
+    let command = *command;
+    let proposal = Proposal {
+        state,
+        replica,
+        command,
+        entry,
+    };
+    Some([command, &[admission.mark(&proposal)?]].concat())
 }
 
 /// Runs admission control if the request is a write. The state must have applied all commands that the replica has delivered.

@@ -57,6 +57,7 @@ impl LeaderState {
         from: Option<NodeId>,
         time_ms: u64,
         date: Option<u64>,
+        mark: impl FnOnce(&Replica<P>, Entry<'_>) -> Option<Vec<u8>>,
     ) -> bool {
         match request {
             LeaderRequest::Write {
@@ -69,13 +70,15 @@ impl LeaderState {
                 if !self.reservations.admit(origin, replica, time_ms) {
                     return false;
                 }
-                let entry = Entry::Write {
+                let entry = |command| Entry::Write {
                     session,
                     seq,
                     first_unacked,
                     time_ms,
                     command,
                 };
+                let marked = mark(replica, entry(command));
+                let entry = entry(marked.as_deref().unwrap_or(command));
                 let is_accepted = match command.len() > SMALL_COMMAND_BYTES {
                     true => self.propose_once(replica, &entry, date, session, seq),
                     false => entry.propose_at(date, replica).is_some(),

@@ -211,7 +211,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                         rejected.push(write);
                         return true;
                     }
-                    return leader_state.accept(replica, request, None, time_ms, date);
+                    return leader_state.accept(replica, request, None, time_ms, date, |log, entry| {
+                        admission::mark(admission, (log, state), entry)
+                    });
                 }
                 let frame = match request {
                     LeaderRequest::Write {

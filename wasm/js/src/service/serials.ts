@@ -12,15 +12,9 @@ export function withTag(command: Uint8Array, tag: CommandTag): Uint8Array {
   return bytes;
 }
 
-/** The largest prime of 16 bits. Commands store fingerprints, so their formula must not change. */
-const MODULUS = 65_521;
-/** The upper part of a fingerprint describes the last command. Snapshots do not have it, so it is unknown after a load. */
-const UPPER = 1 << 16;
-const [UNKNOWN, TAGGED, FIRST_UNTAGGED] = [0, 1, 2];
-
-/** Returns whether two fingerprints can belong to the same log. */
-export function isSameLog(a: number, b: number): boolean {
-  return a === b || (a % UPPER === b % UPPER && Math.min(a, b) < UPPER);
+/** Returns whether a command must be applied after this serial, because it is neither a duplicate nor out of order. */
+export function follows(last: number, [, serial, after]: CommandTag): boolean {
+  return after <= last && last < serial;
 }
 
 /**
@@ -29,35 +23,13 @@ export function isSameLog(a: number, b: number): boolean {
  */
 export class Serials {
   readonly #last = new Map<number, number>();
-  /** A weighted sum of the serials. */
-  #sum = 0;
-  #lastCommand = UNKNOWN;
-
-  /** Tells two logs apart that have the same length, as after a restored backup. */
-  get fingerprint(): number {
-    return this.#sum + UPPER * this.#lastCommand;
-  }
 
   last(writer: number): number {
     return this.#last.get(writer) ?? 0;
   }
 
-  /** Returns whether a command must be applied, because it is neither a duplicate nor out of order. */
-  isNext([writer, serial, after]: CommandTag): boolean {
-    const last = this.last(writer);
-    return after <= last && last < serial;
-  }
-
   record([writer, serial]: CommandTag): void {
-    const weight = (writer % (MODULUS - 1)) + 1;
-    this.#sum = (this.#sum + weight * ((serial - this.last(writer)) % MODULUS)) % MODULUS;
-    this.#lastCommand = TAGGED;
     this.#last.set(writer, serial);
-  }
-
-  /** Called for a command that the engine deduplicates, such as that of a client. */
-  recordUntagged(index: number, timeMs: number): void {
-    this.#lastCommand = FIRST_UNTAGGED + ((257 * index + timeMs) % MODULUS);
   }
 
   /** Encodes the number of writers, and each writer with its serial. Without writers, the result is empty. */
@@ -74,7 +46,6 @@ export class Serials {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     const end = 8 + 16 * view.getFloat64(0);
     for (let at = 8; at < end; at += 16) this.record([view.getFloat64(at), view.getFloat64(at + 8), 0]);
-    this.#lastCommand = UNKNOWN;
     return end;
   }
 }
