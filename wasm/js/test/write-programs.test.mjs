@@ -175,10 +175,10 @@ describe("a standalone service", () => {
     assert.deepEqual((await site.standalone({ initial: [], apply })).state, state);
   });
 
-  scenario("runs `apply` three times for a write", async (site, t) => {
+  scenario("runs `apply` twice for a write", async (site, t) => {
     const apply = t.mock.fn(list.apply);
     await (await site.standalone({ ...list, apply })).write("a");
-    assert.equal(apply.mock.callCount(), 3);
+    assert.equal(apply.mock.callCount(), 2);
   });
 
   scenario("keeps a member that the page has added to the shown state, although `save` adds the time", async (site) => {
