@@ -29,7 +29,7 @@ export class Tip<State, Command> {
   }
 
   /** Runs the next command. Returns its verdict, unless nodes drop the command or stop at it. */
-  advance(item: Apply): Verdict | undefined {
+  advance(item: Apply, isLogged: boolean): Verdict | undefined {
     const { version, command, tag, rejectsOnError, verdict } = decodeCommand<Command>(item.command);
     const [{ index, timeMs, agreed }, before] = [item, this.#state];
     this.index = index;
@@ -45,7 +45,7 @@ export class Tip<State, Command> {
       this.#last = { item, before, after: this.#state };
       return "passed";
     } catch (error) {
-      if (verdict === "passed" || !rejectsCommand(error, rejectsOnError)) return undefined;
+      if (isLogged && (verdict === "passed" || !rejectsCommand(error, rejectsOnError))) return undefined;
       this.#state = before;
       return "rejected";
     }
