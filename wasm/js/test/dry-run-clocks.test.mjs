@@ -43,6 +43,17 @@ for (const [name, transport] of [
   });
 }
 
+test("a member refuses a result from `Temporal.Now`, and leaves that in place", async () => {
+  const { plainDateISO } = Temporal.Now;
+  const apply = (dates, name) => [...dates, Temporal.Now[name]().toString().slice(0, 4)];
+  const service = await Service.start({ name: "dates", machine: { initial: [], apply }, store: memory(), transport: silent });
+  await service.create();
+  for (const name of ["instant", "zonedDateTimeISO", "plainDateTimeISO", "plainDateISO", "plainTimeISO"])
+    await assert.rejects(service.write(name), /differs between two runs/);
+  await service.stop();
+  assert.equal(Temporal.Now.plainDateISO, plainDateISO);
+});
+
 test("a member writes if `Date` cannot be replaced", async () => {
   Object.defineProperty(globalThis, "Date", { writable: false, configurable: false });
   await writeTwice(silent);
