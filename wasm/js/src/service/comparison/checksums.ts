@@ -27,6 +27,15 @@ export class Checksums {
     return (this.#target?.checksum.index ?? 0) > this.#history.last;
   }
 
+  /** Whether a checksum has yet to be compared. It can arrive after its entries, together with the answer to a read. */
+  get isDue(): boolean {
+    return this.isAhead || this.#current?.isCompared === false;
+  }
+
+  get #current(): Entry | undefined {
+    return [this.#newest, this.#target].find((known) => known && this.#history.isCurrent(known.checksum.index));
+  }
+
   add(checksum: ChecksumMessage, from: number): void {
     if (from !== this.sender) this.clear();
     this.sender = from;
@@ -47,7 +56,7 @@ export class Checksums {
 
   /** Returns the checksum of the current state, once. */
   takeCurrent(): number | undefined {
-    const entry = [this.#newest, this.#target].find((known) => known && this.#history.isCurrent(known.checksum.index));
+    const entry = this.#current;
     if (entry?.isCompared !== false) return undefined;
     entry.isCompared = true;
     return entry.checksum.value;
