@@ -115,7 +115,7 @@ pub(super) fn mark<M, P: Payload, A: Admission<M, P>>(
     (replica, state): (&Replica<P>, &Replicated<M>),
     entry: Entry<'_>,
 ) -> Option<Vec<u8>> {
-    let (true, Entry::Write { command, .. }) = (A::MARKS, &entry) else {
+    let Entry::Write { command, .. } = &entry else {
         return None;
     };
     // A burst repeats refused proposals by the thousand.

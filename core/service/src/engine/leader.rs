@@ -5,12 +5,14 @@ use alloc::vec::Vec;
 use raftbare::replica::{Payload, ReadTicket, Replica, Ticket};
 use raftbare::{NodeId, Term};
 
+use super::admission::{self, Admission};
 use super::requests::LeaderRequest;
 use super::reservations::Reservations;
 use super::retry::SMALL_COMMAND_BYTES;
 use super::write_index::WriteKey;
 use super::write_origins::WriteOrigins;
 use crate::state::entry::Entry;
+use crate::state::replicated::Replicated;
 
 /// The requests that this node has accepted as the leader.
 #[derive(Debug)]
@@ -50,14 +52,14 @@ impl LeaderState {
 
     /// Accepts a request of this node or of `from`. Returns `false` if this node is not the leader, or too many
     /// requests are pending.
-    pub(super) fn accept<P: Payload>(
+    pub(super) fn accept<M, P: Payload, A: Admission<M, P>>(
         &mut self,
-        replica: &mut Replica<P>,
+        admission: &mut A,
+        (replica, state): (&mut Replica<P>, &Replicated<M>),
         request: LeaderRequest<'_>,
         from: Option<NodeId>,
         time_ms: u64,
         date: Option<u64>,
-        mark: impl FnOnce(&Replica<P>, Entry<'_>) -> Option<Vec<u8>>,
     ) -> bool {
         match request {
             LeaderRequest::Write {
@@ -77,7 +79,10 @@ impl LeaderState {
                     time_ms,
                     command,
                 };
-                let marked = mark(replica, entry(command));
+                let marked = match A::MARKS {
+                    true => admission::mark(admission, (replica, state), entry(command)),
+                    false => None,
+                };
                 let entry = entry(marked.as_deref().unwrap_or(command));
                 let is_accepted = match command.len() > SMALL_COMMAND_BYTES {
                     true => self.propose_once(replica, &entry, date, session, seq),

@@ -79,10 +79,10 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             .reservations
             .expire(time_ms, self.requests.retry_ms);
         // If this node is not the leader, or its log is full, the sender retries.
-        let leader_state = &mut self.leader_state;
-        let _ = leader_state.accept(replica, request, Some(from), time_ms, date, |log, entry| {
-            admission::mark(admission, (log, state), entry)
-        });
+        let parts = (replica, state);
+        let _ = self
+            .leader_state
+            .accept(admission, parts, request, Some(from), time_ms, date);
     }
 
     /// Handles every frame but a forwarded write or read.

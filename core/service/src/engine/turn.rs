@@ -211,9 +211,8 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
                         rejected.push(write);
                         return true;
                     }
-                    return leader_state.accept(replica, request, None, time_ms, date, |log, entry| {
-                        admission::mark(admission, (log, state), entry)
-                    });
+                    let parts = (&mut *replica, state);
+                    return leader_state.accept(admission, parts, request, None, time_ms, date);
                 }
                 let frame = match request {
                     LeaderRequest::Write {
