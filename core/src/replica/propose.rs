@@ -184,7 +184,7 @@ impl<P: Payload> Replica<P> {
             .distance_from(log.snapshot_position().index)
     }
 
-    /// Returns the reason to refuse a command of this length now, if any.
+    /// Returns the reason to refuse a command of this length now, if any. A runtime asks this before an expensive dry run.
     #[doc(hidden)]
     #[must_use]
     pub fn refusal(&self, len: usize) -> Option<Refusal> {

@@ -4,6 +4,9 @@
 //! If the command is ever committed, it directly follows the last entry of this leader's log. So a dry run after that
 //! entry has the same result as the real apply. Only the leader decides, so nodes can have different limits.
 //!
+//! A runtime can also admit every command, and [mark](Admission::mark) it with the outcome of the dry run. The outcome is then
+//! in the log, and stays the same whichever code applies the command later.
+//!
 //! This is not backpressure: `requests` limits the number of pending requests.
 
 use alloc::vec::Vec;
@@ -29,6 +32,9 @@ pub enum Rejection {
 
 /// Admission control: decides on the leader which commands enter the log.
 pub trait Admission<M, P> {
+    /// Whether the engine calls [`mark`](Self::mark). It is a constant, so that firmware has no code for marks.
+    const MARKS: bool = false;
+
     /// Admits or rejects a command.
     fn judge(&mut self, proposal: &Proposal<'_, M, P>) -> Result<(), Rejection>;
 
@@ -39,11 +45,8 @@ pub trait Admission<M, P> {
         Ok(())
     }
 
-    /// Whether the engine calls [`mark`](Self::mark).
-    const MARKS: bool = false;
-
-    /// Returns a byte to append to an admitted command, with which all nodes learn the outcome of the dry run. In rare cases,
-    /// the log still refuses the command.
+    /// Returns a byte to append to an admitted command, from which all nodes learn the outcome of the dry run. The command
+    /// can still miss the log, for example because the log already has it.
     fn mark(&mut self, proposal: &Proposal<'_, M, P>) -> Option<u8> {
         let _ = proposal;
         None
@@ -118,7 +121,7 @@ pub(super) fn mark<M, P: Payload, A: Admission<M, P>>(
     let Entry::Write { command, .. } = &entry else {
         return None;
     };
-    // A burst repeats refused proposals by the thousand.
+    // While the log is full, thousands of waiting writes are proposed again in each turn. None of them needs a dry run.
     if replica.refusal(command.len()).is_some() {
         return None;
     }
