@@ -11,7 +11,7 @@ use super::items::{Items, Kind};
 
 /// Queues commands and snapshots for JavaScript, which applies them after the current call has returned.
 ///
-/// So no user code runs inside this module, and a user's exception cannot leave the module inconsistent.
+/// So a user's exception cannot leave the module inconsistent. Only [`verdicts`](super::verdicts) calls JavaScript.
 #[derive(Default)]
 pub(super) struct Machine {
     items: Cell<Vec<u8>>,

@@ -1,4 +1,9 @@
 //! [`Verdicts`]: lets JavaScript decide on the leader whether a command is rejected, before the command enters the log.
+//!
+//! A verdict holds only if `apply` has got the context that it will get on every node, and only for a command that is not a
+//! duplicate. Both follow from the sessions, the time and the version after all earlier entries. So this module applies the
+//! uncommitted entries to a copy of that metadata, and passes the resulting commands to JavaScript, which does the same
+//! with its state. Both keep their copy, the tip, for as long as each proposal enters the log of the same term.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -56,6 +61,7 @@ impl Admission<Machine, Payload> for Verdicts {
         let judge = self.judge.as_ref()?;
         let (replica, index) = (proposal.replica, proposal.index());
         let term = replica.node().current_term();
+        // A tip has applied its last proposal, so it is wrong if the log has refused that proposal.
         let kept = self.tip.take().filter(|tip| {
             let logged = payload_at(replica, tip.index).and_then(command_in);
             tip.term == term && logged == Some(&tip.command)

@@ -2,7 +2,7 @@
 import type { ServiceError } from "./error.js";
 
 /** How a difference from the leader's state has ended. */
-export interface Verdict {
+export interface Revision {
   /** Whether the node has the leader's state now. */
   readonly isHealed: boolean;
   /** Defined if the writes that have waited must not count as successful. */
@@ -15,5 +15,5 @@ export interface Report {
   /** Called instead if the node stops first. */
   reject(error: ServiceError): void;
   /** Called instead if the result stems from a state that has differed from the leader's. */
-  revise(verdict: Verdict): void;
+  revise(revision: Revision): void;
 }

@@ -1,3 +1,15 @@
+// The verdict: the leader runs each command first, and stores with it whether `apply` has thrown.
+//
+// Ann removes a row while Bob edits it, and both dry runs pass. The leader runs Bob's edit on its tip, the state after
+// all commands in its log. There, `apply` throws, so the edit enters the log with the verdict "rejected". No node
+// applies that edit, whichever code it runs now or after a deployment.
+//
+// A command with the verdict "passed" counts just as finally. If `apply` throws at it, this node has other code than
+// that leader had, and its state has a gap: see `MachineState.gap`. A follower then takes the leader's state. A leader,
+// a standalone node and a voter that starts stop, and keep their data.
+//
+// A state with `save` can be half changed by an exception, so it has no tip, and its commands get no verdict.
+// `wasm/src/service/verdicts.rs` calls this code, and `commands.ts` has the format.
 import type { Application } from "./application.js";
 import { type Verdict, decodeCommand } from "./commands.js";
 import { rejectsCommand } from "./failures.js";
@@ -28,7 +40,10 @@ export class Tip<State, Command> {
     this.#applied = serials;
   }
 
-  /** Runs the next command. Returns its verdict, unless nodes drop the command or stop at it. */
+  /**
+   * Runs the next command. Returns its verdict, unless nodes drop the command or stop at it. `isLogged`: the command is
+   * in the log already, so this leader cannot reject it.
+   */
   advance(item: Apply, isLogged: boolean): Verdict | undefined {
     const { version, command, tag, rejectsOnError, verdict } = decodeCommand<Command>(item.command);
     const [{ index, timeMs, agreed }, before] = [item, this.#state];
@@ -51,7 +66,7 @@ export class Tip<State, Command> {
     }
   }
 
-  /** Returns the result of a committed command, if it is at hand. Keeping all results of a burst could take gigabytes. */
+  /** Returns the result of a committed command, if it is at hand. Keeping the results of all uncommitted commands could take gigabytes. */
   resultOf({ index, timeMs, agreed, command }: Apply, state: State): State | undefined {
     if (this.#last?.before !== state) return undefined;
     const { item, after } = this.#last;
