@@ -9,7 +9,7 @@ import type { Machine } from "../machine.js";
 import type { MemberStatus } from "../members/status.js";
 import type { WriteOptions } from "../options.js";
 import { withGracePeriod } from "../grace-period.js";
-import { type Pending, withAge } from "../pending/pending.js";
+import { type Pending, type PendingData, withAge } from "../pending/pending.js";
 import { Calls } from "./calls.js";
 import type { Frame, Request, Write } from "./protocol.js";
 
@@ -38,6 +38,8 @@ export class Guest<State, Command> implements Backend<State, Command> {
   /** Replaces a status that is `ready` while this guest may lack changes. */
   #staleStatus: MemberStatus | undefined;
   #pending: readonly Pending<Command>[] = [];
+  /** Each frame has all pending commands. A host in this tab sends the same objects again, and those need no work. */
+  readonly #shown = new WeakMap<PendingData<Command>, Pending<Command>>();
   #stopped: Promise<void> | undefined;
   readonly #start = Promise.withResolvers<void>();
   /** Resolves at the first frame. The state and the status are undefined until then. */
@@ -109,15 +111,24 @@ export class Guest<State, Command> implements Backend<State, Command> {
     this.#hostState = state;
     this.#status = status;
     this.#staleStatus = undefined;
-    if (pending !== undefined) this.#calls.markStored(pending);
-    const acknowledged = this.#calls.settle(answers);
-    if (pending !== undefined) {
-      const shown = pending.filter((it) => it.status !== "refused" || !acknowledged.includes(it.id));
-      if (shown.length + this.#pending.length > 0) this.#pending = shown.map(withAge);
+    const stored = pending?.map((data) => this.#shown.get(data) ?? this.#onStored(data));
+    const acknowledged = new Set(this.#calls.settle(answers));
+    if (stored !== undefined && stored.length + this.#pending.length > 0) {
+      const isKnownRefusal = ({ id, status }: Pending<Command>): boolean =>
+        status === "refused" && acknowledged.has(id);
+      this.#pending = acknowledged.size === 0 ? stored : stored.filter((command) => !isKnownRefusal(command));
     }
     if (status.isOutdated) this.#calls.rejectAll(() => callError("outdated"));
     this.#start.resolve();
     this.#publish();
+  }
+
+  /** Called for a pending command that is new or has changed. Returns it as the service shows it. */
+  #onStored(data: PendingData<Command>): Pending<Command> {
+    const shown = withAge(data);
+    this.#shown.set(data, shown);
+    this.#calls.markStored(data.id);
+    return shown;
   }
 
   async write(command: Command, { signal }: WriteOptions): Promise<State> {
