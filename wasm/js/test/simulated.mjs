@@ -131,9 +131,17 @@ export class Network {
   }
 }
 
-/** A store that takes time, and can lose power. */
+const lengthOf = (rows) => rows.values().reduce((sum, row) => sum + (row?.length ?? 0), 0);
+
+/** A store that takes time, can be full, and can lose power. */
 export class Disk {
   rows = new Map();
+  /** A write fails if the rows would have more bytes. */
+  capacity = Infinity;
+  /** The number of such failures. */
+  refusals = 0;
+  /** The bytes of all writes. */
+  writtenBytes = 0;
   #life = 0;
   #waitMs;
 
@@ -146,6 +154,10 @@ export class Disk {
     return Object.assign(new Disk(), { rows });
   }
 
+  get bytes() {
+    return lengthOf(this.rows);
+  }
+
   /** Returns the store of a new process. The last one has no power from now on. */
   store() {
     this.#life += 1;
@@ -153,6 +165,11 @@ export class Disk {
     const write = async (changes) => {
       await wait(this.#waitMs());
       if (life !== this.#life) throw new Error("no power");
+      if (this.capacity < Infinity && lengthOf(new Map([...this.rows, ...changes])) > this.capacity) {
+        this.refusals += 1;
+        throw new DOMException("the disk is full", "QuotaExceededError");
+      }
+      this.writtenBytes += lengthOf(changes);
       for (const [key, row] of changes) {
         if (row === undefined) this.rows.delete(key);
         else this.rows.set(key, row);
