@@ -1,5 +1,5 @@
 // Members of the last release beside today's. See `bundle.mjs`.
-import { REFUSAL, asMap, ids, list, priced, rolling, scenario, until, wait } from "../deployments.mjs";
+import { asMap, ids, list, priced, rolling, scenario, until, wait } from "../deployments.mjs";
 import assert from "node:assert/strict";
 import { Rejection, Service } from "raftbare/service";
 import * as released from "./released-service.mjs";
@@ -52,7 +52,7 @@ for (const [name, machine] of Object.entries({
 scenario("a fix after the upgrade changes nothing, even without a write between", async (site) => {
   await (await site.server(priced(2), [1], OLD)).stop();
   await (await site.member("server", priced(2))).stop();
-  await assert.rejects(site.member("server", priced(3)), REFUSAL);
+  assert.deepEqual(await (await site.member("server", priced(3))).read(), [2]);
 });
 
 scenario("a store with a name returns to the release, and comes back", async (site) => {

@@ -46,12 +46,34 @@ for (const [name, transport] of [
 test("a member refuses a result from `Temporal.Now`, and leaves that in place", async () => {
   const { plainDateISO } = Temporal.Now;
   const apply = (dates, name) => [...dates, Temporal.Now[name]().toString().slice(0, 4)];
-  const service = await Service.start({ name: "dates", machine: { initial: [], apply }, store: memory(), transport: silent });
+  const service = await Service.start({
+    name: "dates",
+    machine: { initial: [], apply },
+    store: memory(),
+    transport: silent,
+  });
   await service.create();
   for (const name of ["instant", "zonedDateTimeISO", "plainDateTimeISO", "plainDateISO", "plainTimeISO"])
     await assert.rejects(service.write(name), /differs between two runs/);
   await service.stop();
   assert.equal(Temporal.Now.plainDateISO, plainDateISO);
+});
+
+test("a member accepts an `apply` that calculates with `Temporal`, and only logs the time", async () => {
+  const logged = [];
+  const apply = (days, day) => {
+    logged.push(Temporal.Now.plainDateISO("Asia/Tokyo"), Temporal.Now.timeZoneId());
+    return [...days, Temporal.PlainDate.from(day).add({ days: 1 }).toString()];
+  };
+  await using service = await Service.start({
+    name: "days",
+    machine: { initial: [], apply },
+    store: memory(),
+    transport: silent,
+  });
+  await service.create();
+  assert.deepEqual(await service.write("2030-01-31"), ["2030-02-01"]);
+  assert.equal(Temporal.Now.plainDateISO().year, new Date().getFullYear());
 });
 
 test("a member writes if `Date` cannot be replaced", async () => {

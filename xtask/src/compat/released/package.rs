@@ -32,15 +32,16 @@ const README_TEST: &str = "readme.test.mjs";
 /// The directory with the tests that run released code beside today's.
 const MIXED: &str = "tests/released/javascript";
 
-const MIXED_TESTS: [&str; 4] = [
+const MIXED_TESTS: [&str; 5] = [
     "lock.test.mjs",
     "records.test.mjs",
     "tabs.test.mjs",
     "upgrade.test.mjs",
+    "verdicts.test.mjs",
 ];
 
-/// Today's helper that these tests use beside the released helpers.
-const DEPLOYMENTS: &str = "deployments.mjs";
+/// Today's helpers that these tests use beside the released helpers.
+const HELPERS: [&str; 3] = ["deployments.mjs", "task-board.mjs", "verdict-runs.mjs"];
 
 /// The tests for the other examples, most of which need servers or a browser, and the files of these examples.
 #[rustfmt::skip]
@@ -137,10 +138,12 @@ fn add_mixed_tests(sources: &Path, directory: &Path) -> Result<()> {
     for test in MIXED_TESTS {
         read(&mixed.join(test))?;
     }
-    fs::copy(
-        root().join(JS).join("test").join(DEPLOYMENTS),
-        directory.join(DEPLOYMENTS),
-    )?;
+    for helper in HELPERS {
+        fs::copy(
+            root().join(JS).join("test").join(helper),
+            directory.join(helper),
+        )?;
+    }
     copy(&sources.join(JS).join("src"), &mixed.join("src"))?;
     let modules = mixed.join("src/wasm");
     // The released module needs its own build of the standard library, so other runs take today's module.
