@@ -2,7 +2,7 @@
 import { Disk, ended, list, until, wait } from "./simulated.mjs";
 
 // A page knows it only through `Service`, which adds tabs and stores the commands.
-const { Member } = await import(new URL("member.js", import.meta.resolve("raftbare/service")));
+const { Member } = await import(new URL("members/member.js", import.meta.resolve("raftbare/service")));
 
 /** Lets simulated time pass. */
 export const pass = (waitMs) => ended(wait(waitMs));

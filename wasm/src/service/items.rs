@@ -1,6 +1,6 @@
 //! [`Items`]: the work that a node hands to JavaScript, as bytes.
 //!
-//! Numbers are little-endian `f64`s, so JavaScript reads them without a `BigInt`. `js/src/service/items.ts` reads the
+//! Numbers are little-endian `f64`s, so JavaScript reads them without a `BigInt`. `js/src/service/base/items.ts` reads the
 //! items.
 //!
 //! The codes of the service have explicit numbers only because `tests/released/javascript` runs the TypeScript of

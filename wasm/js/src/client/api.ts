@@ -3,7 +3,7 @@
  *
  * @packageDocumentation
  */
-export { Rejection, ServiceError, type ServiceErrorCode } from "../service/error.js";
-export type { Offline } from "../service/transport.js";
+export { Rejection, ServiceError, type ServiceErrorCode } from "../service/base/error.js";
+export type { Offline } from "../service/base/transport.js";
 export { Client, type ClientOptions } from "./client.js";
 export type { ClientStatus } from "./status.js";

@@ -1,4 +1,4 @@
-import { ServiceError } from "../service/error.js";
+import { ServiceError } from "../service/base/error.js";
 import type { Connection } from "./connection.js";
 import { APPLIED, type ClientRequest, type ClientResponse } from "./protocol.js";
 

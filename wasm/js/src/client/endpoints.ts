@@ -1,4 +1,4 @@
-import { ServiceError } from "../service/error.js";
+import { ServiceError } from "../service/base/error.js";
 import { setAlarm } from "./alarm.js";
 import { Attempts } from "./attempts.js";
 import { Connection, type SocketClass } from "./connection.js";

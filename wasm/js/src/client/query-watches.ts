@@ -1,4 +1,4 @@
-import type { ServiceError } from "../service/error.js";
+import type { ServiceError } from "../service/base/error.js";
 import { ATTEMPT_MS, type Endpoints, WATCH_MS } from "./endpoints.js";
 import { notify } from "./notify.js";
 import { MAX_IN_FLIGHT, type ReadMode } from "./protocol.js";

@@ -1,4 +1,4 @@
-import type { ServiceError } from "../service/error.js";
+import type { ServiceError } from "../service/base/error.js";
 
 /**
  * Keeps one linearizable read in flight, because each response can carry the whole state.

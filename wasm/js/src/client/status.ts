@@ -1,5 +1,5 @@
 import { offlineFrom } from "../service/transports/address.js";
-import type { Offline } from "../service/transport.js";
+import type { Offline } from "../service/base/transport.js";
 
 /** Whether a client reaches a server. It no longer changes after `close`. The object stays the same until something changes. */
 export interface ClientStatus {

@@ -18,18 +18,18 @@
 // No other of these directories imports a sibling.
 
 export { broadcastChannel } from "./transports/broadcast-channel.js";
-export { Rejection, ServiceError, type ServiceErrorCode, type ServiceErrorDetail } from "./error.js";
-export { indexedDb } from "./stores/indexed-db.js";
-export type { Backup, Context, Machine } from "./machine.js";
-export { memory } from "./stores/memory.js";
+export { Rejection, ServiceError, type ServiceErrorCode, type ServiceErrorDetail } from "./base/error.js";
+export { indexedDb } from "./storage/indexed-db.js";
+export type { Backup, Context, Machine } from "./machine/machine.js";
+export { memory } from "./storage/memory.js";
 export { type Port, messagePort } from "./transports/message-port.js";
-export type { Applicant, Joining } from "./members/options.js";
+export type { Applicant, Joining } from "./runtime/member-options.js";
 export type { Condition, MemberStatus, Peer } from "./members/status.js";
-export type { NamedOptions, ServiceOptions, Signal, WriteOptions } from "./options.js";
-export type { Pending } from "./pending/pending.js";
+export type { NamedOptions, ServiceOptions, Signal, WriteOptions } from "./runtime/options.js";
+export type { Pending } from "./base/pending.js";
 export { Service } from "./service.js";
-export type { Status } from "./status.js";
-export type { Store } from "./store.js";
-export type { Offline, Transport } from "./transport.js";
+export type { Status } from "./engine/status.js";
+export type { Store } from "./base/store.js";
+export type { Offline, Transport } from "./base/transport.js";
 export { type WebRtc, type WebRtcOptions, webRtc } from "./transports/web-rtc.js";
 export { type WebSocketOptions, webSocket } from "./transports/web-socket.js";

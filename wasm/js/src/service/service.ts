@@ -1,10 +1,10 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { text } from "../check.js";
-import type { Backend } from "./backend.js";
-import type { ClientWrite } from "./engine.js";
-import { ServiceError } from "./error.js";
-import { FixedNode } from "./fixed-node.js";
-import { checkNotApplying } from "./machine.js";
+import type { Backend } from "./runtime/backend.js";
+import type { ClientWrite } from "./engine/engine.js";
+import { ServiceError } from "./base/error.js";
+import { FixedNode } from "./runtime/fixed-node.js";
+import { checkNotApplying } from "./machine/machine.js";
 import type { MemberStatus } from "./members/status.js";
 import {
   type NamedOptions,
@@ -12,9 +12,9 @@ import {
   type WriteOptions,
   checkOptions,
   checkWriteOptions,
-} from "./options.js";
-import type { Pending } from "./pending/pending.js";
-import type { Status } from "./status.js";
+} from "./runtime/options.js";
+import type { Pending } from "./base/pending.js";
+import type { Status } from "./engine/status.js";
 import { deleteState, startGuest } from "./tabs/start.js";
 
 /**

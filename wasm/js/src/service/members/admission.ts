@@ -1,5 +1,5 @@
-import { reason } from "../error.js";
-import type { Applicant, Joining } from "./options.js";
+import { reason } from "../base/error.js";
+import type { Applicant, Joining } from "../runtime/member-options.js";
 
 /** How long a verdict is cached. `admit` may prompt a user, who must not be asked again at each retry. */
 const VERDICT_TTL_MS = 60_000;

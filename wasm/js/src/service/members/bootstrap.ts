@@ -1,8 +1,8 @@
 // Decides, at the first start of a member, whether it bootstraps a cluster or waits to join one.
 // `core/service/src/bootstrap.rs` compares this with the bootstrap rule of static clusters.
-import { Engine } from "../engine.js";
-import type { Store } from "../store.js";
-import { type NodeView, comparePositions, votersOf } from "../view.js";
+import { Engine } from "../engine/engine.js";
+import type { Store } from "../base/store.js";
+import { type NodeView, comparePositions, votersOf } from "../engine/view.js";
 import { type ClusterIdentity, newCluster, existingCluster } from "./cluster-identity.js";
 import type { Rows, MemberStore } from "./member-store.js";
 

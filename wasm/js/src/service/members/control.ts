@@ -1,5 +1,5 @@
 import type { Origin, MemberRecord } from "./cluster-identity.js";
-import { MAX_LABEL_LENGTH, MAX_TICKET_LENGTH } from "./options.js";
+import { MAX_LABEL_LENGTH, MAX_TICKET_LENGTH } from "../runtime/member-options.js";
 
 /** A message between members outside Raft, sent as JSON. Control messages can be lost, so all of them are repeated. */
 export type ControlMessage =

@@ -1,8 +1,8 @@
-import { BROADCAST } from "../transport.js";
-import { type NodeView, comparePositions } from "../view.js";
+import { BROADCAST } from "../base/transport.js";
+import { type NodeView, comparePositions } from "../engine/view.js";
 import { type ClusterIdentity, type Origin, randomId } from "./cluster-identity.js";
 import type { Envelope, MemberLink, Sender } from "./link.js";
-import type { Joining } from "./options.js";
+import type { Joining } from "../runtime/member-options.js";
 
 /** What discovery needs to know about a node. */
 export interface NodeState {

@@ -1,5 +1,5 @@
 import { bytes } from "../../check.js";
-import { BROADCAST, type Offline, type Transport } from "../transport.js";
+import { BROADCAST, type Offline, type Transport } from "../base/transport.js";
 import { bundle, unbundle } from "./bundle.js";
 import { type ControlMessage, decodeControl, encodeControl } from "./control.js";
 

@@ -1,9 +1,9 @@
-import { BROADCAST } from "../transport.js";
-import { type MemberView, type NodeView, votersOf } from "../view.js";
+import { BROADCAST } from "../base/transport.js";
+import { type MemberView, type NodeView, votersOf } from "../engine/view.js";
 import type { ClusterIdentity, MemberRecord } from "./cluster-identity.js";
 import { Admission } from "./admission.js";
 import type { Envelope, MemberLink } from "./link.js";
-import { FORGET_AFTER_MS, type Joining, VOTE_AFTER_MS } from "./options.js";
+import { FORGET_AFTER_MS, type Joining, VOTE_AFTER_MS } from "../runtime/member-options.js";
 import { type Candidate, chooseVoters } from "./voters.js";
 
 /** The membership that a cluster should move to. */

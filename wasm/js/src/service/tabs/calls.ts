@@ -1,4 +1,4 @@
-import { type ServiceError, errorOf } from "../error.js";
+import { type ServiceError, errorOf } from "../base/error.js";
 import type { CallResult, Call, Request, Write } from "./protocol.js";
 
 /** A tab that was suspended can adopt a write long after its page was left. An older write could overwrite newer ones. */

@@ -1,6 +1,6 @@
-import type { NamedOptions } from "../options.js";
-import { storageError } from "../storage-error.js";
-import type { Store } from "../store.js";
+import type { NamedOptions } from "../runtime/options.js";
+import { storageError } from "../storage/storage-error.js";
+import type { Store } from "../base/store.js";
 import type { Guest, HostLink } from "./guest.js";
 import { STOP, runHostSession } from "./host-session.js";
 

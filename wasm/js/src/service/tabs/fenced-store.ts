@@ -1,8 +1,8 @@
-import { ServiceError } from "../error.js";
-import { ROWS, commit, openDatabase, putRows, readRows, result } from "../stores/database.js";
-import type { Changes } from "../items.js";
-import { isNodeKey } from "../pending/split-store.js";
-import type { Store } from "../store.js";
+import { ServiceError } from "../base/error.js";
+import { ROWS, commit, openDatabase, putRows, readRows, result } from "../storage/database.js";
+import type { Changes } from "../base/items.js";
+import { isNodeKey } from "../members/split-store.js";
+import type { Store } from "../base/store.js";
 import { PageCacheGuard } from "./page-cache-guard.js";
 
 /** The object store that holds the newest epoch under the key `NEWEST`, and each ended epoch as a key. */

@@ -1,6 +1,6 @@
-import { ServiceError } from "../error.js";
-import { DATABASE_PREFIX, indexedDb } from "../stores/indexed-db.js";
-import type { Store } from "../store.js";
+import { ServiceError } from "../base/error.js";
+import { DATABASE_PREFIX, indexedDb } from "../storage/indexed-db.js";
+import type { Store } from "../base/store.js";
 
 /** Returns the stores `indexedDb("list")`, `indexedDb("list-1")` and so on among these databases, for the name `list`. */
 export function findFormerStores(name: string, databases: readonly IDBDatabaseInfo[]): Store[] {

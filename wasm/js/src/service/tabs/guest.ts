@@ -1,15 +1,15 @@
-import { ADVICE } from "../application.js";
-import type { ClusterOperation, Backend } from "../backend.js";
-import { commandToJson } from "../commands.js";
-import type { ClientWrite } from "../engine.js";
-import { ServiceError } from "../error.js";
-import { callError, invalidCommand } from "../failures.js";
-import { freezeJson } from "../json.js";
-import type { Machine } from "../machine.js";
+import { ADVICE } from "../machine/application.js";
+import type { ClusterOperation, Backend } from "../runtime/backend.js";
+import { commandToJson } from "../machine/commands.js";
+import type { ClientWrite } from "../engine/engine.js";
+import { ServiceError } from "../base/error.js";
+import { callError, invalidCommand } from "../machine/failures.js";
+import { freezeJson } from "../base/json.js";
+import type { Machine } from "../machine/machine.js";
 import type { MemberStatus } from "../members/status.js";
-import type { WriteOptions } from "../options.js";
-import { withGracePeriod } from "../grace-period.js";
-import { type Pending, type PendingData, withAge } from "../pending/pending.js";
+import type { WriteOptions } from "../runtime/options.js";
+import { withGracePeriod } from "../base/grace-period.js";
+import { type Pending, type PendingData, withAge } from "../base/pending.js";
 import { Calls } from "./calls.js";
 import type { Frame, Request, Write } from "./protocol.js";
 

@@ -1,10 +1,10 @@
-import { ServiceError, reason } from "../error.js";
-import { Member } from "../member.js";
-import type { NamedOptions } from "../options.js";
-import { withGracePeriod } from "../grace-period.js";
-import { Journal } from "../pending/journal.js";
-import { openSplit } from "../pending/split-store.js";
-import type { Store } from "../store.js";
+import { ServiceError, reason } from "../base/error.js";
+import { Member } from "../members/member.js";
+import type { NamedOptions } from "../runtime/options.js";
+import { withGracePeriod } from "../base/grace-period.js";
+import { Journal } from "../members/journal.js";
+import { openSplit } from "../members/split-store.js";
+import type { Store } from "../base/store.js";
 import { Host, type HostEvents, type Sharing } from "./host.js";
 
 /** The abort reason for a graceful stop of a session, in which the node first transfers its leadership. */

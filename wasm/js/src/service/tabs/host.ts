@@ -1,7 +1,7 @@
-import { failureOf } from "../error.js";
-import type { Member } from "../member.js";
-import { CommandQueue, type Epochs } from "../pending/command-queue.js";
-import type { Journal } from "../pending/journal.js";
+import { failureOf } from "../base/error.js";
+import type { Member } from "../members/member.js";
+import { CommandQueue, type Epochs } from "../members/command-queue.js";
+import type { Journal } from "../members/journal.js";
 import { Handover } from "./handover.js";
 import {
   type CallResult,

@@ -1,11 +1,11 @@
 // Finds and empties the stores of nodes with `firstNodes` from which a service has copied its state.
-import { BACKUP_KEY } from "../backup.js";
-import { ServiceError } from "../error.js";
+import { BACKUP_KEY } from "../storage/backup.js";
+import { ServiceError } from "../base/error.js";
 import { inspect } from "../members/bootstrap.js";
 import { IDENTITY_KEY } from "../members/cluster-identity.js";
-import { isNodeKey } from "../pending/split-store.js";
-import { openDatabase, readRows } from "../stores/database.js";
-import { DATABASE_PREFIX, indexedDb } from "../stores/indexed-db.js";
+import { isNodeKey } from "../members/split-store.js";
+import { openDatabase, readRows } from "../storage/database.js";
+import { DATABASE_PREFIX, indexedDb } from "../storage/indexed-db.js";
 
 /** With this version, the engine reads the data of any application. */
 const ANY_VERSION = 2 ** 32 - 1;

@@ -1,5 +1,5 @@
-import type { NamedOptions } from "../options.js";
-import { describesDefect } from "../snapshot-defect.js";
+import type { NamedOptions } from "../runtime/options.js";
+import { describesDefect } from "../machine/snapshot-defect.js";
 import {
   type OptionsSummary,
   areRivals,

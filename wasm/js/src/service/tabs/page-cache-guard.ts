@@ -1,4 +1,4 @@
-import { onPageCache } from "../page-lifecycle.js";
+import { onPageCache } from "../base/page-lifecycle.js";
 
 /**
  * Aborts the transactions that a page would take into the back-forward cache. In WebKit, they would block the database

@@ -1,14 +1,14 @@
 // The protocol between tabs. The tab that holds the lock is the host, and runs the node. Every service is a guest of
 // that host, including the service in the host's own tab. The field names are sent between tabs.
-import type { Machine } from "../application.js";
-import type { ClusterOperation } from "../backend.js";
-import { cloneExactly } from "../difference.js";
-import type { ClientWrite } from "../engine.js";
-import { type Failure, ServiceError, reason } from "../error.js";
-import { freezeJson } from "../json.js";
+import type { Machine } from "../machine/application.js";
+import type { ClusterOperation } from "../runtime/backend.js";
+import { cloneExactly } from "../machine/difference.js";
+import type { ClientWrite } from "../engine/engine.js";
+import { type Failure, ServiceError, reason } from "../base/error.js";
+import { freezeJson } from "../base/json.js";
 import type { MemberStatus } from "../members/status.js";
-import type { Submission } from "../pending/command-queue.js";
-import type { PendingData } from "../pending/pending.js";
+import type { Submission } from "../members/command-queue.js";
+import type { PendingData } from "../base/pending.js";
 
 export type Write<Command> = { readonly type: "write" } & Submission<Command>;
 

@@ -1,8 +1,8 @@
-import { type Failure, failureOf } from "../error.js";
-import { Member } from "../member.js";
-import { Journal, pendingOf } from "../pending/journal.js";
-import { openSplit } from "../pending/split-store.js";
-import type { Transport } from "../transport.js";
+import { type Failure, failureOf } from "../base/error.js";
+import { Member } from "../members/member.js";
+import { Journal, pendingOf } from "../members/journal.js";
+import { openSplit } from "../members/split-store.js";
+import type { Transport } from "../base/transport.js";
 import type { CallResult, Call, ServiceView } from "./protocol.js";
 import type { HostSession } from "./host-session.js";
 

@@ -1,4 +1,4 @@
-import { storageError } from "../storage-error.js";
+import { storageError } from "../storage/storage-error.js";
 import { FencedStore } from "./fenced-store.js";
 import { runReadOnly } from "./read-only.js";
 import { type HostSession, runHostSession } from "./host-session.js";

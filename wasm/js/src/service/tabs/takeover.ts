@@ -1,7 +1,7 @@
 // The node runs with the options of its host. A tab that starts later takes the node over: at once if its options
 // are known to differ, and otherwise to apply its first write. Rivals take it for each write, whenever they started.
 import type { Condition } from "../members/status.js";
-import type { NamedOptions } from "../options.js";
+import type { NamedOptions } from "../runtime/options.js";
 
 /** The options of a service, as far as tabs can compare them. */
 export interface OptionsSummary {

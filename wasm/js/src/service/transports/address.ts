@@ -1,5 +1,5 @@
 import { text } from "../../check.js";
-import type { Offline } from "../transport.js";
+import type { Offline } from "../base/transport.js";
 
 /** Checks the address of a server, or a list of addresses. */
 export function addresses(urls: unknown, name: string): string[] {

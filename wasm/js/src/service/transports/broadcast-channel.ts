@@ -1,5 +1,5 @@
 import { text } from "../../check.js";
-import type { Transport } from "../transport.js";
+import type { Transport } from "../base/transport.js";
 
 /**
  * Connects the tabs, frames and workers of one origin in one browser. All nodes of a cluster use the same name, which

@@ -1,5 +1,5 @@
 import { describe } from "../../check.js";
-import { reason } from "../error.js";
+import { reason } from "../base/error.js";
 import { addresses } from "./address.js";
 import type { Link } from "./routes.js";
 import { type Socket, SocketLink } from "./socket.js";

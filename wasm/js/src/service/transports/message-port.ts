@@ -1,5 +1,5 @@
 import { describe, object } from "../../check.js";
-import type { Transport } from "../transport.js";
+import type { Transport } from "../base/transport.js";
 
 /** A `MessagePort`, a worker, or anything else with these methods. */
 export interface Port {

@@ -1,4 +1,4 @@
-import { BROADCAST } from "../transport.js";
+import { BROADCAST } from "../base/transport.js";
 
 /** A connection that carries packets. */
 export interface Link {

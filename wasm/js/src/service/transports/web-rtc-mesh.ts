@@ -1,7 +1,7 @@
 import { noNetwork } from "./address.js";
 import { TICK_MS } from "./keepalive.js";
 import { Routes, readHeader } from "./routes.js";
-import { BROADCAST, type Offline, type Transport } from "../transport.js";
+import { BROADCAST, type Offline, type Transport } from "../base/transport.js";
 import { RtcLink } from "./web-rtc-link.js";
 import {
   type Description,

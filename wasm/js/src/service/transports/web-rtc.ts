@@ -1,6 +1,6 @@
 import { describe, object, text } from "../../check.js";
-import { ServiceError, reason } from "../error.js";
-import { BROADCAST, type Transport } from "../transport.js";
+import { ServiceError, reason } from "../base/error.js";
+import { BROADCAST, type Transport } from "../base/transport.js";
 import { Mesh } from "./web-rtc-mesh.js";
 import { decodeInvitation, encodeInvitation } from "./web-rtc-signaling.js";
 import { warnOfUnknown } from "../../warn.js";

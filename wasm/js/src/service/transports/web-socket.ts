@@ -3,7 +3,7 @@ import { addresses, noNetwork, offlineFrom } from "./address.js";
 import { type Address, Dialer, type SocketClass, socketClass } from "./dialer.js";
 import { Routes, readHeader } from "./routes.js";
 import type { Socket } from "./socket.js";
-import type { Offline, Transport } from "../transport.js";
+import type { Offline, Transport } from "../base/transport.js";
 import { warnOfUnknown } from "../../warn.js";
 
 export interface WebSocketOptions {
