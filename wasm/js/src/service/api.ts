@@ -4,18 +4,18 @@
  * @packageDocumentation
  */
 
-// The files in this directory are one node: `engine.ts` wraps the WebAssembly module, and `event-loop.ts` connects it
-// to a store and a transport. `service.ts` is the public class. The directories:
+// Each directory may import only those above it in this list. `service.ts`, the public class, comes after `tabs/`.
 //
+// - `base/`: errors, JSON values, timers, and the interfaces of a store and a transport.
 // - `transports/`: WebSocket, WebRTC, relays and channels.
-// - `lock/`: the lock of a data directory.
-// - `stores/`: IndexedDB, a data directory, and memory. May import `lock/`.
+// - `machine/`: the application's state machine, with the dry run and the leader's verdict.
+// - `storage/`: the stores (IndexedDB, a data directory with its lock, and memory), and the formats of their rows.
+// - `engine/`: the wrapper of the WebAssembly module, which runs Raft.
+// - `consistency/`: compares a state with the node's own record of it, and with the leader's state.
+// - `runtime/`: one node. Its event loop connects an engine with a state machine, a store and a transport.
+// - `members/`: dynamic membership, and a member's durable queue of unconfirmed commands.
+// - `tabs/`: shares one member among the tabs of a browser.
 // - `clients/`: the server side of `raftbare/client`.
-// - `members/`: dynamic membership (bootstrap, discovery, admission, choice of voters), behind `member.ts`.
-// - `pending/`: the durable queue of unconfirmed commands.
-// - `tabs/`: shares one member among the tabs of a browser. May import `members/`, `pending/` and `stores/`.
-//
-// No other of these directories imports a sibling.
 
 export { broadcastChannel } from "./transports/broadcast-channel.js";
 export { Rejection, ServiceError, type ServiceErrorCode, type ServiceErrorDetail } from "./base/error.js";

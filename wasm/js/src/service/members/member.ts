@@ -23,7 +23,7 @@ async function until(condition: () => boolean, limitMs: number): Promise<void> {
     });
 }
 
-/** A member of a cluster with dynamic membership: one browser, or one server. Its parts are in `members/`. */
+/** A member of a cluster with dynamic membership: one browser, or one server. */
 export class Member<State, Command> {
   readonly #supervisor: Supervisor<State, Command>;
   readonly #outbox = new Outbox<State, Command>(() => this.#supervisor.node);
