@@ -11,6 +11,12 @@ import { type LiveState, isEquivalent, isTimeless } from "./live-state.js";
 /** The position of the last applied command. */
 export type Applied = Omit<Context, "version">;
 
+/** A writer's commands that are not applied yet, the oldest first. There can be thousands, so most dry runs only count them. */
+export interface Unapplied {
+  readonly size: number;
+  values(): Iterable<Encoded>;
+}
+
 /** A state that is ahead of the live state by commands that are not committed yet. */
 interface Scratch<State> {
   state: State;
@@ -48,12 +54,12 @@ export class DryRun<State, Command> {
     this.#application = application;
   }
 
-  /** Throws if a command must not be sent. `earlier` are the writer's commands that are not applied yet. */
-  check(live: LiveState<State, Command>, applied: Applied, { bytes }: Encoded, earlier: () => Encoded[]): void {
-    const [commands, kept] = [earlier(), this.#scratch];
+  /** Throws if a command must not be sent. */
+  check(live: LiveState<State, Command>, applied: Applied, { bytes }: Encoded, earlier: Unapplied): void {
+    const kept = this.#scratch;
     this.#scratch = undefined;
-    this.#isThorough = live.isSmall && commands.length === 0;
-    const isUsable = kept !== undefined && kept.ahead.length === commands.length;
+    this.#isThorough = live.isSmall && earlier.size === 0;
+    const isUsable = kept !== undefined && kept.ahead.length === earlier.size;
     if (isUsable && this.#tryAdvance(kept, bytes, applied)) {
       this.#scratch = kept;
       return;
@@ -62,7 +68,7 @@ export class DryRun<State, Command> {
     if (state === undefined) return;
     this.#untilMeasure = 0;
     const scratch = { state, ahead: [] };
-    for (const command of commands) this.#tryAdvance(scratch, command.bytes, applied);
+    for (const command of earlier.values()) this.#tryAdvance(scratch, command.bytes, applied);
     this.#advance(scratch, bytes, applied);
     this.#scratch = scratch;
   }

@@ -2,7 +2,7 @@ import type { Bytes } from "../../bytes.js";
 import { Application, type Context, type Machine, type SavedState, type VersionedState } from "./application.js";
 import { checksumOf, hashSaved } from "./checksum.js";
 import { type Decoded, type Encoded, type Verdict, commandToJson, decodeCommand, encodeCommand } from "./commands.js";
-import { type Applied, DryRun } from "./dry-run.js";
+import { type Applied, DryRun, type Unapplied } from "./dry-run.js";
 import { Rejection, ServiceError, isRejection, reason } from "../base/error.js";
 import {
   CHANGED_APPLY,
@@ -118,7 +118,7 @@ export class MachineState<State, Command> {
    * Encodes a command after a dry run. `earlier` are the writer's commands that are not applied yet, and `written` is
    * the version of the application that created the command.
    */
-  encode(command: Command, earlier: () => Encoded[] = () => [], written = this.versions.own): Encoded {
+  encode(command: Command, earlier: Unapplied, written = this.versions.own): Encoded {
     const json = commandToJson(command);
     const { needsVersion } = this.#machine;
     const { own, current } = this.versions;

@@ -18,8 +18,6 @@ import type { Transport } from "../base/transport.js";
 
 /** The caller of a request that is in flight. */
 interface Waiter {
-  /** `undefined` for a read. */
-  readonly command: Encoded | undefined;
   /** Called when the entry at this index is applied. */
   complete(index: number): void;
   reject(error: ServiceError): void;
@@ -70,6 +68,8 @@ export class EventLoop<State, Command> {
   readonly #requests = new Map<number, Waiter>();
   /** The requests that have succeeded, by the index that must be applied before they resolve. */
   readonly #awaitingApply = new Map<number, Waiter[]>();
+  /** The commands of both kinds of requests, the oldest first. */
+  readonly #unapplied = new Set<Encoded>();
   /** The end of the queue of writes to the store. */
   #lastWrite: Promise<void> = Promise.resolve();
   #unlisten = (): void => {};
@@ -291,15 +291,10 @@ export class EventLoop<State, Command> {
     // Refuse before the dry run. Its copy would be ahead by a refused command, so each further write would rebuild it.
     if (this.#requests.size >= MAX_REQUESTS) throw callError("busy");
     try {
-      return this.#machine.encode(command, () => this.#waiters().flatMap((waiter) => waiter.command ?? []));
+      return this.#machine.encode(command, this.#unapplied);
     } catch (error) {
       throw invalidCommand(error);
     }
-  }
-
-  /** Returns the callers of all requests, the oldest first. */
-  #waiters(): Waiter[] {
-    return [...[...this.#awaitingApply.values()].flat(), ...this.#requests.values()];
   }
 
   /** Starts a write, or a linearizable read if there is no command. Resolves to the resulting state. */
@@ -308,7 +303,13 @@ export class EventLoop<State, Command> {
       if (this.#closed !== undefined || this.#leavingMs !== undefined) return reject(this.#stoppedError());
       const id = this.#engine.request(command, this.#now(), client);
       if (typeof id !== "number") return reject(callError(id as Exclude<Outcome, "done">));
+      if (command !== undefined) this.#unapplied.add(command);
+      const fail = (error: ServiceError): void => {
+        if (command !== undefined) this.#unapplied.delete(command);
+        reject(error);
+      };
       const complete = (index: number): void => {
+        if (command !== undefined) this.#unapplied.delete(command);
         const error = command && this.#machine.rejections.errorOf(UNTAGGED, index);
         if (client !== undefined) this.#standalone?.onClientWrite(client, index, error !== undefined);
         const revise = ({ isHealed, doubt }: Revision): void => {
@@ -322,7 +323,7 @@ export class EventLoop<State, Command> {
         const state = command === undefined ? this.#machine.state : this.#machine.result;
         this.report({ deliver: () => resolve(state), reject, revise });
       };
-      this.#requests.set(id, { command, complete, reject });
+      this.#requests.set(id, { complete, reject: fail });
       this.wake();
     });
   }
@@ -436,7 +437,8 @@ export class EventLoop<State, Command> {
   }
 
   #rejectAll(error: () => ServiceError): void {
-    for (const waiter of this.#waiters()) waiter.reject(error());
+    for (const waiter of [...[...this.#awaitingApply.values()].flat(), ...this.#requests.values()])
+      waiter.reject(error());
     this.#requests.clear();
     this.#awaitingApply.clear();
   }

@@ -103,9 +103,11 @@ export class Calls<State, Command> {
     });
   }
 
-  markStored(id: string): void {
-    const open = this.#open.get(id);
-    if (open?.call.type === "write") open.call = { ...open.call, wasStored: true };
+  markStored(pending: readonly { readonly id: string }[]): void {
+    for (const { id } of pending) {
+      const open = this.#open.get(id);
+      if (open?.call.type === "write") open.call = { ...open.call, wasStored: true };
+    }
   }
 
   /** Completes calls with the results of a frame, and polls for the next frame. Returns the acknowledged IDs. */

@@ -38,8 +38,14 @@ export class Guest<State, Command> implements Backend<State, Command> {
   /** Replaces a status that is `ready` while this guest may lack changes. */
   #staleStatus: MemberStatus | undefined;
   #pending: readonly Pending<Command>[] = [];
-  /** Each frame has all pending commands. A host in this tab sends the same objects again, and those need no work. */
-  readonly #shown = new WeakMap<PendingData<Command>, Pending<Command>>();
+  /**
+   * The pending commands of the last frame, as sent and as shown. A host in this tab sends the same objects again, so a
+   * new write costs only a comparison for each earlier one.
+   */
+  #stored: { readonly sent: readonly PendingData<Command>[]; readonly shown: readonly Pending<Command>[] } = {
+    sent: [],
+    shown: [],
+  };
   #stopped: Promise<void> | undefined;
   readonly #start = Promise.withResolvers<void>();
   /** Resolves at the first frame. The state and the status are undefined until then. */
@@ -111,7 +117,7 @@ export class Guest<State, Command> implements Backend<State, Command> {
     this.#hostState = state;
     this.#status = status;
     this.#staleStatus = undefined;
-    const stored = pending?.map((data) => this.#shown.get(data) ?? this.#onStored(data));
+    const stored = pending && this.#onStored(pending);
     const acknowledged = new Set(this.#calls.settle(answers));
     if (stored !== undefined && stored.length + this.#pending.length > 0) {
       const isKnownRefusal = ({ id, status }: Pending<Command>): boolean =>
@@ -123,12 +129,15 @@ export class Guest<State, Command> implements Backend<State, Command> {
     this.#publish();
   }
 
-  /** Called for a pending command that is new or has changed. Returns it as the service shows it. */
-  #onStored(data: PendingData<Command>): Pending<Command> {
-    const shown = withAge(data);
-    this.#shown.set(data, shown);
-    this.#calls.markStored(data.id);
-    return shown;
+  /** Returns the pending commands of a frame as the service shows them. */
+  #onStored(sent: readonly PendingData<Command>[]): readonly Pending<Command>[] {
+    const last = this.#stored;
+    let unchanged = 0;
+    while (unchanged < sent.length && sent[unchanged] === last.sent[unchanged]) unchanged += 1;
+    const changed = sent.slice(unchanged);
+    this.#calls.markStored(changed);
+    this.#stored = { sent, shown: last.shown.slice(0, unchanged).concat(changed.map(withAge)) };
+    return this.#stored.shown;
   }
 
   async write(command: Command, { signal }: WriteOptions): Promise<State> {
