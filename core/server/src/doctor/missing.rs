@@ -12,6 +12,7 @@ use crate::cluster::problem_table::{
     NO_SOUND_SNAPSHOT, NOT_A_PEER, NOT_THE_MEMBER, ONLY_COPY_MISSING, PEER_ABSENT, SERVER_MISSING,
     VOLUME_MISSING,
 };
+use crate::net::handshake::Refusal;
 use crate::{Action, Finding};
 
 /// Explains each missing member, and each running node that is not a member yet.
@@ -164,6 +165,11 @@ fn explain(census: &Census<'_>, member: &MemberView) -> Absence {
                 step: Some(step(Action::MountVolume).or(Condition::Lost, otherwise)),
             }
         }
+        Some(Answer::Stranger(reason)) if *reason == Refusal::TooOld.to_string() => Absence {
+            kind: Kind::WrongPeer,
+            fact: format!("node {id} at {address} cannot take part: {reason}"),
+            step: Some(step(Action::CorrectBinary)),
+        },
         Some(Answer::Stranger(reason)) => Absence {
             kind: Kind::WrongPeer,
             fact: NOT_THE_MEMBER.fact_with(&[

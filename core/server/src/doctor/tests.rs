@@ -434,3 +434,10 @@ fn a_withheld_snapshot_is_not_a_dead_end_after_the_loss_of_a_member() {
     withholding().says(1, Problem::MemberTakesNothing(node(2)))
         .gives("member_silent diverged snapshot_withheld unknown: Start3 | MajorityLost Recover2; Resync1");
 }
+
+#[test]
+fn a_member_of_an_old_release_needs_another_binary_and_no_removal() {
+    let mut case = cluster("sss").down(3);
+    case.0[2].answer = Answer::Stranger(crate::net::handshake::Refusal::TooOld.to_string());
+    case.gives("wrong_peer: CorrectBinary3");
+}
