@@ -1,6 +1,7 @@
 // A `Client` changes no value, with servers in Rust and in Node.js.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { Rejection, memory } from "raftbare/service";
 import { clients } from "raftbare/service/node";
 import { connect, list, listen, start } from "./sockets.mjs";
 import { startCluster } from "./tally-cluster.mjs";
@@ -37,6 +38,27 @@ describe("with a server in Node.js", { timeout: TIMEOUT }, () => {
       await scoped.write("milk");
     }
     await assert.rejects(client.read(), { code: "stopped" });
+  });
+
+  test("a standalone server does not keep storing the rejections of clients that have closed", async (t) => {
+    const store = memory();
+    const write = t.mock.method(store, "write");
+    const apply = (items, item) => {
+      if (item === "late") throw new Rejection("sold out");
+      return [...items, item];
+    };
+    const service = await start(t, { store, machine: { initial: [], apply } });
+    const client = await connect(t, await listen(t, clients(service).connect));
+    const storesRejection = async () => {
+      write.mock.resetCalls();
+      await service.write("milk");
+      const rows = write.mock.calls.flatMap((call) => [...call.arguments[0].values()]);
+      return rows.some((row) => Buffer.from(row ?? []).includes("sold out"));
+    };
+    await assert.rejects(client.write("late"), /sold out/);
+    assert.ok(await storesRejection());
+    client.close();
+    await until(async () => !(await storesRejection()));
   });
 
   test("large numbers stay numbers, and an integer that a number would change is refused", async (t) => {

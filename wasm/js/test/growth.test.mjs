@@ -1,5 +1,5 @@
 // No cost of a write grows with the writes or the visitors before it. The tests count work, in simulated time.
-import { RECORD_KEY, copyOf, list, scenario, until, wait } from "./deployments.mjs";
+import { RECORD_KEY, copyOf, list, rolling, scenario, until, wait } from "./deployments.mjs";
 import assert from "node:assert/strict";
 import { describe } from "node:test";
 
@@ -69,18 +69,56 @@ describe("a standalone server with many past visitors", () => {
     assert.equal(await (await site.standalone({ ...sum, version: 3, load }, { disk })).read(), VISITORS + 1);
   });
 
-  scenario("gives its state to a member that joins later", async (site) => {
+  scenario("gives its state to a member that joins a new version", async (site) => {
     await visited(site);
-    const doubled = { ...sum, apply: (total, number) => total + 2 * number };
+    const doubled = { ...sum, version: 2, apply: (total, number) => total + 2 * number };
     await site.member("server", doubled, { disk: copyOf(site.disk("standalone")) });
-    assert.equal(await (await site.page(doubled)).write(1), VISITORS + 2);
+    const page = await site.page(doubled);
+    assert.deepEqual([page.state, await page.write(1)], [VISITORS, VISITORS + 2]);
   });
 
-  scenario("deletes its record with the next snapshot", async (site) => {
+  scenario("loses nothing to the mere start of a faulty `load`", async (site) => {
     await visited(site);
-    assert.ok(site.disk("standalone").rows.has(RECORD_KEY));
-    await (await site.standalone(sum)).stop();
-    assert.ok(!site.disk("standalone").rows.has(RECORD_KEY));
+    await (await site.standalone({ ...sum, load: () => 0 })).stop();
+    assert.equal(await (await site.standalone(sum)).read(), VISITORS);
+  });
+
+  for (const options of [{}, rolling]) {
+    scenario(
+      `passes only its last state to \`load\`, ${options === rolling ? "with" : "without"} \`needsVersion\``,
+      async (site) => {
+        await visited(site, { ...sum, ...options });
+        const load = (total) => (total === VISITORS ? total : assert.fail(`an older state: ${total}`));
+        assert.equal(await (await afterKill(site, { ...sum, ...options, version: 2, load })).read(), VISITORS);
+      },
+    );
+  }
+
+  scenario("replays only the commands after its record, if its state has outgrown that", async (site) => {
+    const text = { initial: "", apply: (all, more) => all + more };
+    const server = await visited(site, text);
+    for (const more of ["x".repeat(200_000), "a"]) await server.write(more);
+    const replayed = [];
+    const next = await afterKill(site, { ...text, apply: (all, more) => replayed.push(more) && all + more });
+    assert.deepEqual([await next.read(), replayed.at(-1), replayed.includes(1)], [server.state, "a", false]);
+  });
+
+  scenario("keeps no deleted data after `stop`", async (site) => {
+    const server = await visited(site, { initial: "", apply: (_, text) => text });
+    const has = (text) =>
+      site
+        .disk("standalone")
+        .rows.values()
+        .some((row) => Buffer.from(row).includes(text));
+    for (const text of ["secret", ""]) await server.write(text);
+    assert.ok(has("secret"));
+    await server.stop();
+    assert.deepEqual([has("secret"), site.disk("standalone").rows.has(RECORD_KEY)], [false, false]);
+  });
+
+  scenario("stores a state that is larger than the sessions only once", async (site) => {
+    await visited(site, { initial: ["x".repeat(100_000), 0], apply: ([padding, total]) => [padding, total + 1] });
+    assert.ok(site.disk("standalone").bytes < 120_000);
   });
 });
 

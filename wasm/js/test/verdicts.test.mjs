@@ -3,6 +3,7 @@
 import { Relay, copyOf, ids, rolling, scenario, until, wait } from "./deployments.mjs";
 import assert from "node:assert/strict";
 import { describe } from "node:test";
+import { work } from "./simulated.mjs";
 import { reject } from "./task-board.mjs";
 
 /** `edit` throws a `TypeError` if its row is gone. */
@@ -236,6 +237,26 @@ describe("the leader judges a pending write on the right state", () => {
     }
     assert.deepEqual(await three.at(2).read(), await three.at(3).read());
   });
+});
+
+scenario("a standalone service stops at no concurrent write whose `apply` rejects by the clock", async (site) => {
+  const endMs = Date.now() + 1_000;
+  const apply = (bids, bid) => {
+    work(10);
+    return Date.now() > endMs ? reject("too late") : [...bids, bid];
+  };
+  const service = await site.standalone({ initial: [], apply });
+  await wait(700);
+  const outcomes = await Promise.allSettled(Array.from({ length: 20 }, (_, bid) => service.write(bid)));
+  const accepted = outcomes.flatMap(({ status }, bid) => (status === "fulfilled" ? [bid] : []));
+  assert.ok(accepted.length > 0 && accepted.length < 20, `${accepted}`);
+  assert.deepEqual(await service.read(), accepted);
+});
+
+scenario("the only voter reports no difference when it continues from its record past an exception", async (site) => {
+  await (await site.server(rows, [ADD, EDIT])).stop();
+  const server = await site.member("server", strict);
+  assert.deepEqual([(await server.read()).rows.a, server.status.problems], [{ edits: 1 }, []]);
 });
 
 scenario("the longest command has room for its verdict", async (site) => {

@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { text } from "../check.js";
 import type { Backend } from "./runtime/backend.js";
-import type { ClientWrite } from "./engine/engine.js";
+import type { Acknowledgement, ClientWrite } from "./engine/engine.js";
 import { ServiceError } from "./base/error.js";
 import { FixedNode } from "./runtime/fixed-node.js";
 import { checkNotApplying } from "./machine/machine.js";
@@ -142,6 +142,11 @@ export class Service<State, Command, Shown extends Status = Status & Partial<Omi
   /** @internal */
   writeForClient(command: Command, client: ClientWrite): Promise<State> {
     return this.#backend.writeForClient(command, client);
+  }
+
+  /** @internal */
+  async acknowledgeForClient(received: Acknowledgement): Promise<void> {
+    await this.#backend.acknowledge?.(received);
   }
 
   /**

@@ -55,6 +55,8 @@ export class LeaderCheck<State, Command> {
   /** Defined while the state is known to differ. */
   #repair: Repair<State, Command> | undefined;
   #nextRepairMs = 0;
+  /** Whether the replay at the start has ended. Until then, the node's own record can still fill a gap. */
+  #hasStarted = false;
   /** Since when a state with a gap waits for the leader's. The wait begins anew with each part, and while no node leads. */
   #gapSinceMs = 0;
 
@@ -157,6 +159,7 @@ export class LeaderCheck<State, Command> {
   step(leader: number | undefined, nowMs: number): boolean {
     const [problems, differed] = [this.problems, this.differs];
     this.#nowMs = nowMs;
+    this.#hasStarted = true;
     if (this.#cluster === 0) this.#cluster = undefined;
     if (nowMs > this.#problemEndMs) [this.problems, this.#problemEndMs] = [[], Infinity];
     this.#stopAtLastingGap(leader);
@@ -203,7 +206,8 @@ export class LeaderCheck<State, Command> {
   #compare(): void {
     const cause = this.#repair?.tryFinish();
     if (cause !== undefined) this.#endRepair(cause, this.#repair!.hasOwnResults);
-    if (this.#machine.gap !== undefined) this.#repair ??= new Repair(this.#machine, this.#history, this.#nextRepairMs);
+    if (this.#machine.gap !== undefined && this.#hasStarted)
+      this.#repair ??= new Repair(this.#machine, this.#history, this.#nextRepairMs);
     const expected = this.differs ? undefined : this.#checksums.takeCurrent();
     if (expected === undefined) return;
     const own = this.#machine.checksum(expected);

@@ -11,11 +11,6 @@ import { Recorder } from "./recorder.js";
 
 type Step = Extract<Item, { type: "load" | "apply" }>;
 
-/** Replaces the state by a saved one. A standalone node also keeps a backup if `load` converts that state. */
-interface Loader {
-  load(state: Uint8Array): unknown;
-}
-
 /** A replay that has not reached its record yet. */
 interface Replay {
   readonly record: StateRecord;
@@ -45,7 +40,6 @@ export class ReplayGuard<State, Command> {
   readonly #machine: MachineState<State, Command>;
   readonly #engine: Engine;
   readonly #isLeader: () => boolean;
-  readonly #loader: Loader;
   readonly #node: number;
   #replay: Replay | undefined;
   /** The index of the stored state, or `Infinity` if a member has no record. */
@@ -58,13 +52,12 @@ export class ReplayGuard<State, Command> {
     machine: MachineState<State, Command>,
     engine: Engine,
     rows: ReadonlyMap<number, Uint8Array>,
-    standalone: Loader | undefined,
+    isStandalone: boolean,
     isLeader: () => boolean,
   ) {
     this.#machine = machine;
     this.#engine = engine;
     this.#isLeader = isLeader;
-    this.#loader = standalone ?? machine;
     this.#node = engine.view().id;
     const stored = decodeRecord(rows.get(RECORD_KEY));
     const record = stored?.node === this.#node ? stored : undefined;
@@ -72,8 +65,8 @@ export class ReplayGuard<State, Command> {
     const isReadable = record !== undefined && record.own <= machine.versions.own;
     this.recorder = new Recorder(machine, this.#node, record === undefined ? 0 : record.index - Number(!isReadable));
     if (isReadable) this.#replay = { record, rows, steps: [], isSkipped: record.replacesLog || machine.skipsReplay };
-    // Without a record, a standalone node has its state in its snapshot.
-    this.#recorded = isReadable || standalone !== undefined ? (record?.index ?? 0) : Infinity;
+    // A standalone node starts from a snapshot instead of a record.
+    this.#recorded = isReadable || isStandalone ? (record?.index ?? 0) : Infinity;
     this.#lastStored = lastIndexIn(rows);
   }
 
@@ -119,7 +112,7 @@ export class ReplayGuard<State, Command> {
     if (step.index < record.index) return;
     this.recorder.isConfirmed = !record.isUnconfirmed;
     if (!replay.isSkipped && !this.#prefersRecord(replay)) return;
-    this.#loader.load(record.state);
+    this.#machine.load(record.state);
     this.#machine.versions.current = record.current;
     // A new member would replay those commands with code that no longer fits them.
     this.#engine.dropLogAtNextSnapshot();

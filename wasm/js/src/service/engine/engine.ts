@@ -7,7 +7,7 @@ import { MARKS, type Verdict } from "../machine/commands.js";
 import { ServiceError } from "../base/error.js";
 import { KEEP_STORE } from "../machine/failures.js";
 import { type Changes, type Item, ItemReader, type Outcome, type Proposal, outcomeOf } from "../base/items.js";
-import { APPLIED_KEY, RECORD_KEY, lastIndexIn } from "../storage/keys.js";
+import { RECORD_KEY, lastIndexIn, withCommitIndex } from "../storage/keys.js";
 import type { Encoded } from "../machine/machine.js";
 import { type Status, readStatus } from "./status.js";
 import { type NodeView, readView } from "./view.js";
@@ -20,6 +20,9 @@ export interface ClientWrite {
   /** The first unacknowledged sequence number. A value of 0 or 1 opens the session. */
   readonly openFrom: number;
 }
+
+/** Says which responses a client has received. */
+export type Acknowledgement = Omit<ClientWrite, "number">;
 
 const NO_MARK = 0;
 
@@ -64,12 +67,13 @@ function startError(result: number, id: number, isStatic: boolean): ServiceError
 export class Engine {
   readonly #raw = new glue.RawService();
   readonly #memory: WebAssembly.Memory;
-  readonly #version: number;
+  /** The application's version, or 0 without `needsVersion`. */
+  readonly version: number;
   #status: { readonly text: string; readonly value: Status } | undefined;
 
   private constructor(memory: WebAssembly.Memory, version: number) {
     this.#memory = memory;
-    this.#version = version;
+    this.version = version;
   }
 
   /**
@@ -97,7 +101,7 @@ export class Engine {
     }
     this.#putIds([...firstNodes].sort((a, b) => a - b));
     const [seed, storeId] = crypto.getRandomValues(new BigUint64Array(2));
-    const result = raw.start(id, seed!, storeId! | 1n, this.#version, isAlone);
+    const result = raw.start(id, seed!, storeId! | 1n, this.version, isAlone);
     const error = startError(result, id, firstNodes.length > 0);
     if (error === undefined) return this;
     raw.free();
@@ -106,9 +110,8 @@ export class Engine {
 
   /** Returns whether the log in these rows has a command after an index, be it committed or not. */
   hasCommandsAfter(rows: ReadonlyMap<number, Uint8Array>, index: number): boolean {
-    const last = lastIndexIn(rows);
-    const committed = new Map(rows).set(APPLIED_KEY, new Uint8Array(BigUint64Array.of(BigInt(last)).buffer));
-    const scratch = new Engine(this.#memory, this.#version).#start(1, [], committed, false);
+    const committed = withCommitIndex(rows, lastIndexIn(rows));
+    const scratch = new Engine(this.#memory, this.version).#start(1, [], committed, false);
     const items = scratch.turn(0);
     scratch.free();
     return items.some((item) => item.type === "apply" && item.index > index);

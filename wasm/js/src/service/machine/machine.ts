@@ -137,7 +137,13 @@ export class MachineState<State, Command> {
   judge({ isFirst, earlier, proposed }: Proposal): Verdict | undefined {
     if (this.gap !== undefined) return undefined;
     if (isFirst || this.#tip === undefined || this.#tip.index <= this.appliedIndex)
-      this.#tip = new Tip(this.#application, this.versions.own, this.#live.value, this.#serials);
+      this.#tip = new Tip(
+        this.#application,
+        this.versions.own,
+        this.#live.value,
+        this.#serials,
+        !this.#dryRun.isReplayed,
+      );
     for (const item of earlier) if (item.index > this.appliedIndex) this.#tip.advance(item, true);
     return proposed && this.#tip.advance(proposed, false);
   }
@@ -183,7 +189,7 @@ export class MachineState<State, Command> {
     const [application, live] = [this.#application, this.#live];
     const { value: before, lastSaved } = live;
     try {
-      live.set(this.#tip?.resultOf(item, before) ?? application.apply(before, command, context));
+      live.set(this.#tip?.takeResult(item, before) ?? application.apply(before, command, context));
     } catch (error) {
       live.set(before);
       // Release 0.1.13 has stored its state after each exception, unless the power has failed: see `FAILED_REPLAY`.

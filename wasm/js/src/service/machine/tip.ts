@@ -29,11 +29,24 @@ export class Tip<State, Command> {
   readonly #serials = new Map<number, number>();
   /** `undefined` after a command at which this node will stop. */
   #state: State | undefined;
-  #last: { readonly item: Apply; readonly before: State; readonly after: State } | undefined;
+  /** The results that are not applied yet, by index. */
+  readonly #results = new Map<number, { readonly item: Apply; readonly before: State; readonly after: State }>();
+  readonly #keepsAllResults: boolean;
   /** The index of the last command. */
   index = 0;
 
-  constructor(application: Application<State, Command>, version: number, state: State, serials: Serials) {
+  /**
+   * In a cluster, the results of all uncommitted commands could take gigabytes, so a tip keeps only the last one. A
+   * standalone node holds each result for its writer anyway. With `keepsAllResults`, it runs no command a second time.
+   */
+  constructor(
+    application: Application<State, Command>,
+    version: number,
+    state: State,
+    serials: Serials,
+    keepsAllResults: boolean,
+  ) {
+    this.#keepsAllResults = keepsAllResults;
     this.#application = application;
     this.#version = version;
     this.#state = state;
@@ -57,7 +70,8 @@ export class Tip<State, Command> {
     if (before === undefined || version > this.#version) return undefined;
     try {
       this.#state = this.#application.apply(before, command, { index, timeMs, version: agreed || version });
-      this.#last = { item, before, after: this.#state };
+      if (!this.#keepsAllResults) this.#results.clear();
+      this.#results.set(index, { item, before, after: this.#state });
       return "passed";
     } catch (error) {
       if (isLogged && (verdict === "passed" || !rejectsCommand(error, rejectsOnError))) return undefined;
@@ -66,11 +80,13 @@ export class Tip<State, Command> {
     }
   }
 
-  /** Returns the result of a committed command, if it is at hand. Keeping the results of all uncommitted commands could take gigabytes. */
-  resultOf({ index, timeMs, agreed, command }: Apply, state: State): State | undefined {
-    if (this.#last?.before !== state) return undefined;
-    const { item, after } = this.#last;
-    const isSameContext = item.index === index && item.timeMs === timeMs && item.agreed === agreed;
+  /** Returns the result of a committed command, if it is at hand. */
+  takeResult({ index, timeMs, agreed, command }: Apply, state: State): State | undefined {
+    const result = this.#results.get(index);
+    this.#results.delete(index);
+    if (result?.before !== state) return undefined;
+    const { item, after } = result;
+    const isSameContext = item.timeMs === timeMs && item.agreed === agreed;
     return isSameContext && isSame(item.command, command.subarray(0, -1)) ? after : undefined;
   }
 }

@@ -1,4 +1,4 @@
-import type { ClientWrite } from "../engine/engine.js";
+import type { Acknowledgement, ClientWrite } from "../engine/engine.js";
 import { ServiceError } from "../base/error.js";
 import { callError, storeError } from "../machine/failures.js";
 import { type ClusterIdentity, newCluster } from "./cluster-identity.js";
@@ -108,6 +108,11 @@ export class Member<State, Command> {
   /** Proposes a client's command once. The client does the retrying. */
   writeForClient(command: Command, client: ClientWrite): Promise<State> {
     return this.#withNode(({ loop }) => loop.request(loop.encode(command), client));
+  }
+
+  /** Called when a client closes. */
+  acknowledge(received: Acknowledgement): void {
+    this.#supervisor.node.loop.acknowledge(received);
   }
 
   /** A linearizable read: resolves to a state with every command that was confirmed anywhere before this call. */

@@ -1,4 +1,4 @@
-import type { ClientWrite } from "../engine/engine.js";
+import type { Acknowledgement, ClientWrite } from "../engine/engine.js";
 import type { WriteOptions } from "./options.js";
 import type { Pending } from "../base/pending.js";
 import type { Status } from "../engine/status.js";
@@ -13,6 +13,8 @@ export interface Backend<State, Command> {
   readonly pending: readonly Pending<Command>[];
   write(command: Command, options: WriteOptions): Promise<State>;
   writeForClient(command: Command, client: ClientWrite): Promise<State>;
+  /** Absent with `firstNodes`, because only a standalone node can forget the rejections of a client. */
+  acknowledge?(received: Acknowledgement): Promise<void>;
   read(): Promise<State>;
   discard(id: string): Promise<boolean>;
   administer(operation: ClusterOperation): Promise<void>;

@@ -1,6 +1,6 @@
 import { bytes } from "../../check.js";
 import { LeaderCheck } from "../consistency/leader-check.js";
-import type { ClientWrite, Engine } from "../engine/engine.js";
+import type { Acknowledgement, ClientWrite, Engine } from "../engine/engine.js";
 import { ServiceError, reason } from "../base/error.js";
 import { callError, invalidCommand, stopError } from "../machine/failures.js";
 import type { Changes, Item, Outcome } from "../base/items.js";
@@ -104,7 +104,7 @@ export class EventLoop<State, Command> {
     this.#standalone = standalone;
     if (standalone === undefined) machine.expectReplays();
     const isLeader = (): boolean => this.#statusAt(this.#now()).role === "leader";
-    this.#guard = new ReplayGuard(machine, engine, rows, standalone, isLeader);
+    this.#guard = new ReplayGuard(machine, engine, rows, standalone !== undefined, isLeader);
     if (!machine.isMutable) engine.setJudge((proposal) => machine.judge(proposal));
     this.#leaderCheck = new LeaderCheck(machine, engine, transport, () => this.#guard.recorder.onReplaced());
     this.#status = this.#statusAt(0);
@@ -326,6 +326,11 @@ export class EventLoop<State, Command> {
       this.#requests.set(id, { complete, reject: fail });
       this.wake();
     });
+  }
+
+  /** Called when a client closes. In a cluster, only the log may change what the nodes remember of it. */
+  acknowledge(received: Acknowledgement): void {
+    this.#standalone?.onAcknowledged(received);
   }
 
   /** Resolves when a standalone node has stored its state, or has failed to. */

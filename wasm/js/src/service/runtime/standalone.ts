@@ -1,16 +1,18 @@
 import { BACKUP_KEY, decodeBackup, encodeBackup } from "../storage/backup.js";
-import type { ClientWrite, Engine } from "../engine/engine.js";
+import type { Acknowledgement, ClientWrite, Engine } from "../engine/engine.js";
 import type { Changes } from "../base/items.js";
 import { RECORD_KEY, SNAPSHOT_KEY } from "../storage/keys.js";
 import type { MachineState } from "../machine/machine.js";
 import { MAX_REJECTIONS, UNTAGGED } from "../machine/rejections.js";
-import { encodeRecord } from "../storage/record.js";
+import { recordState } from "./eager-record.js";
 import { type SnapshotDefect, describeDefect } from "../machine/snapshot-defect.js";
 
 /** Up to this saved length, each command is stored as a snapshot. */
 const MAX_EAGER_LENGTH = 1 << 17;
-/** Up to this many sessions, of 23 bytes each, go into that snapshot. */
-const MAX_EAGER_SESSIONS = 256;
+/** What the session of a client takes in a snapshot. */
+const SESSION_BYTES = 23;
+/** A record takes the place of that snapshot if the sessions are longer than this, and longer than the state. */
+const MAX_EAGER_SESSION_BYTES = 1 << 12;
 /** A larger state waits until writes have paused for this long, and for a second for each megabyte. */
 const MIN_PAUSE_MS = 250;
 const BYTES_PER_MS = 1_000;
@@ -22,9 +24,6 @@ const BYTES_PER_MS = 1_000;
  * No peer relies on this node's log. So the event loop lets the engine run ahead of the store, and writes all changes
  * of a run atomically: a snapshot then costs no further transaction. The loop reports nothing until that write is
  * durable.
- *
- * A snapshot also has the session of each client of the last day. So a server with many visitors keeps its log, from which
- * a start restores the sessions, and stores the state alone, as a record that replaces the log's commands.
  */
 export class Standalone<State, Command> {
   readonly #machine: MachineState<State, Command>;
@@ -39,9 +38,8 @@ export class Standalone<State, Command> {
   #changedMs: number | undefined = 0;
   /** The index of the last command. */
   #lastCommand = 0;
-  /** Whether this code has written the stored snapshot. Only then may a record follow it, because a start loads both. */
-  #hasOwnSnapshot = false;
-  #hasRecord: boolean;
+  /** Whether the newest stored state is in a record. */
+  #hasRecord = false;
   /** The result of the last check of the state. */
   #defect: SnapshotDefect | undefined;
   #isStateChecked = false;
@@ -50,23 +48,17 @@ export class Standalone<State, Command> {
   /** The rejected writes that their clients can still retry, by log index. */
   readonly #rejectedClientWrites = new Map<number, ClientWrite>();
 
-  constructor(
-    machine: MachineState<State, Command>,
-    engine: Engine,
-    storedBackup: Uint8Array | undefined,
-    hasRecord: boolean,
-  ) {
+  constructor(machine: MachineState<State, Command>, engine: Engine, storedBackup: Uint8Array | undefined) {
     this.#machine = machine;
     this.#engine = engine;
     this.#storedBackup = storedBackup;
-    this.#hasRecord = hasRecord;
   }
 
   get problems(): readonly string[] {
     return this.#defect === undefined ? [] : [describeDefect(this.#defect)];
   }
 
-  /** Loads the stored snapshot, or the record after it. A reproducible conversion is not stored, so that the previous version can return. */
+  /** Loads the stored snapshot. A reproducible conversion is not stored, so that the previous version can return. */
   load(snapshot: Uint8Array): void {
     const readBackup = () => this.#storedBackup && decodeBackup(this.#storedBackup);
     const original = this.#machine.load(snapshot, readBackup);
@@ -83,16 +75,21 @@ export class Standalone<State, Command> {
     this.#isStateChecked = false;
   }
 
-  /** Records the outcome of a client's write, and forgets the rejections that this write acknowledges. */
+  /** Records the outcome of a client's write. */
   onClientWrite(write: ClientWrite, index: number, isRejected: boolean): void {
     const rejected = this.#rejectedClientWrites;
-    for (const [earlierIndex, { session, number }] of rejected) {
-      if (session !== write.session || number >= write.openFrom) continue;
-      rejected.delete(earlierIndex);
-      this.#machine.rejections.forget(UNTAGGED, earlierIndex);
-    }
+    this.onAcknowledged(write);
     if (isRejected) rejected.set(index, write);
     if (rejected.size > MAX_REJECTIONS) rejected.delete(rejected.keys().next().value!);
+  }
+
+  /** Forgets the rejections that a client has received, because each write stores all the others again. */
+  onAcknowledged({ session, openFrom }: Acknowledgement): void {
+    for (const [index, write] of this.#rejectedClientWrites) {
+      if (write.session !== session || write.number >= openFrom) continue;
+      this.#rejectedClientWrites.delete(index);
+      this.#machine.rejections.forget(UNTAGGED, index);
+    }
   }
 
   /** Makes the snapshot of a large state due now. */
@@ -100,10 +97,12 @@ export class Standalone<State, Command> {
     if (this.#changedMs !== undefined) this.#changedMs = -Infinity;
   }
 
-  /** Returns whether the node must take a snapshot now. Stores a record instead, if that is much smaller. */
+  /** Returns whether the node must take a snapshot now. Stores a record instead, if sessions would fill that snapshot. */
   pollSnapshot(nowMs: number, isStopping: boolean): boolean {
     const { versions, savedLength } = this.#machine;
     if (this.#isConversionUnique && this.#checkState() === undefined) return true;
+    // The older snapshot and the log can have data that the user has deleted.
+    if (isStopping && this.#hasRecord) this.#changedMs ??= nowMs;
     // The previous version cannot read a snapshot of this version, which would prevent a rollback.
     if (this.#changedMs === undefined || versions.current < versions.own) return false;
     const hasPaused = isStopping || nowMs - this.#changedMs >= Math.max(MIN_PAUSE_MS, savedLength / BYTES_PER_MS);
@@ -111,19 +110,17 @@ export class Standalone<State, Command> {
     this.#changedMs = undefined;
     const defect = this.#checkState();
     if (defect !== undefined) return this.#isOverdue && !defect.isFatal;
-    const hasManySessions = savedLength <= MAX_EAGER_LENGTH && this.#engine.sessionCount > MAX_EAGER_SESSIONS;
-    if (!(hasManySessions && this.#hasOwnSnapshot)) return true;
-    this.#stageRecord();
+    if (isStopping || !this.#prefersRecord()) return true;
+    this.stage(recordState(this.#machine, this.#engine, this.#lastCommand));
+    this.#hasRecord = true;
     return false;
   }
 
-  /** A start finds a record only if the stored commit index reaches it. */
-  #stageRecord(): void {
-    const { own, current } = this.#machine.versions;
-    const [node, index, state] = [this.#engine.view().id, this.#lastCommand, this.#machine.save()];
-    const record = encodeRecord({ node, index, own, current, replacesLog: true, isUnconfirmed: false, state });
-    this.stage(new Map([...this.#engine.unsaved(), [RECORD_KEY, record]]));
-    this.#hasRecord = true;
+  /** A conversion needs a snapshot, because its backup is stored with that. */
+  #prefersRecord(): boolean {
+    const { savedLength } = this.#machine;
+    const hasManySessions = SESSION_BYTES * this.#engine.sessionCount > Math.max(savedLength, MAX_EAGER_SESSION_BYTES);
+    return hasManySessions && savedLength <= MAX_EAGER_LENGTH && this.#nextBackup === undefined;
   }
 
   /**
@@ -148,8 +145,6 @@ export class Standalone<State, Command> {
   stage(changes: Changes): void {
     for (const [key, row] of changes) this.#changes.set(key, row);
     if (!changes.has(SNAPSHOT_KEY)) return;
-    this.#hasOwnSnapshot = true;
-    // The record is older, and can have data that the user has deleted since.
     if (this.#hasRecord) this.#changes.set(RECORD_KEY, undefined);
     this.#hasRecord = false;
     if (this.#nextBackup === undefined) return;

@@ -10,3 +10,8 @@ export const RECORD_KEY = -1_002;
 export function lastIndexIn(rows: ReadonlyMap<number, Uint8Array>): number {
   return [...rows.keys()].reduce((a, b) => Math.max(a, b), 0);
 }
+
+/** Returns a copy of a node's rows, from which an engine applies the log up to this index in its first turn. */
+export function withCommitIndex(rows: ReadonlyMap<number, Uint8Array>, index: number): Map<number, Uint8Array> {
+  return new Map(rows).set(APPLIED_KEY, new Uint8Array(BigUint64Array.of(BigInt(index)).buffer));
+}

@@ -15,6 +15,8 @@ export interface StateRecord {
   readonly replacesLog: boolean;
   /** Whether the state comes from a replay that nothing has confirmed, as after a kill, or in a store without a record. */
   readonly isUnconfirmed: boolean;
+  /** Only in the record of a standalone node: the version with which its engine has run. See `runtime/eager-record.ts`. */
+  readonly engineVersion?: number;
   /** The result of `MachineState.save`. */
   readonly state: Uint8Array;
 }

@@ -1,7 +1,7 @@
 import { ADVICE } from "../machine/application.js";
 import type { ClusterOperation, Backend } from "../runtime/backend.js";
 import { commandToJson } from "../machine/commands.js";
-import type { ClientWrite } from "../engine/engine.js";
+import type { Acknowledgement, ClientWrite } from "../engine/engine.js";
 import { ServiceError } from "../base/error.js";
 import { callError, invalidCommand } from "../machine/failures.js";
 import { freezeJson } from "../base/json.js";
@@ -163,6 +163,11 @@ export class Guest<State, Command> implements Backend<State, Command> {
   async writeForClient(command: Command, client: ClientWrite): Promise<State> {
     this.#checkRunning();
     return (await this.#calls.begin({ type: "writeForClient", command: jsonCopy(command), client }).result).state!;
+  }
+
+  async acknowledge(received: Acknowledgement): Promise<void> {
+    this.#checkRunning();
+    await this.#calls.begin({ type: "acknowledge", received }).result;
   }
 
   async read(): Promise<State> {

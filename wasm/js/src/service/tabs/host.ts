@@ -147,7 +147,8 @@ export class Host<State, Command> {
     if (call.type === "writeForClient")
       return { id, state: await this.#member.writeForClient(call.command, call.client) };
     if (call.type === "discard") return { id, isDiscarded: await this.#queue.discard(call.target) };
-    await this.#member[call.type]();
+    if (call.type === "acknowledge") this.#member.acknowledge(call.received);
+    else await this.#member[call.type]();
     return { id };
   }
 

@@ -3,7 +3,7 @@
 import type { Machine } from "../machine/application.js";
 import type { ClusterOperation } from "../runtime/backend.js";
 import { cloneExactly } from "../machine/difference.js";
-import type { ClientWrite } from "../engine/engine.js";
+import type { Acknowledgement, ClientWrite } from "../engine/engine.js";
 import { type Failure, ServiceError, reason } from "../base/error.js";
 import { freezeJson } from "../base/json.js";
 import type { MemberStatus } from "../members/status.js";
@@ -16,6 +16,7 @@ export type Write<Command> = { readonly type: "write" } & Submission<Command>;
 export type Call<Command> =
   | Write<Command>
   | { readonly type: "writeForClient"; readonly id: string; readonly command: Command; readonly client: ClientWrite }
+  | { readonly type: "acknowledge"; readonly id: string; readonly received: Acknowledgement }
   | { readonly type: "discard"; readonly id: string; readonly target: string }
   | { readonly type: "read" | ClusterOperation; readonly id: string };
 
