@@ -116,6 +116,23 @@ describe("a standalone server with many past visitors", () => {
     assert.deepEqual([has("secret"), site.disk("standalone").rows.has(RECORD_KEY)], [false, false]);
   });
 
+  scenario("keeps no log that is longer than the sessions", async (site) => {
+    const server = await visited(site, { initial: 0, apply: (total, command) => total + `${command}`.length });
+    site.disk("standalone").capacity = 100_000;
+    for (let count = 0; count < 20; count += 1) await server.write("x".repeat(10_000));
+    assert.equal(server.state, VISITORS + 200_000);
+  });
+
+  scenario("deletes a record that a snapshot has overtaken", async (site) => {
+    const server = await visited(site);
+    const record = site.disk("standalone").rows.get(RECORD_KEY);
+    await server.write(1);
+    await server.stop();
+    site.disk("standalone").rows.set(RECORD_KEY, record);
+    assert.equal((await site.standalone(sum)).state, VISITORS + 1);
+    assert.ok(!site.disk("standalone").rows.has(RECORD_KEY));
+  });
+
   scenario("stores a state that is larger than the sessions only once", async (site) => {
     await visited(site, { initial: ["x".repeat(100_000), 0], apply: ([padding, total]) => [padding, total + 1] });
     assert.ok(site.disk("standalone").bytes < 120_000);

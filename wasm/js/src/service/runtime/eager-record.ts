@@ -30,10 +30,11 @@ export function recordState<State, Command>(
 /** Returns the changes that replace such a record by a snapshot. The snapshot has the versions of the recording code. */
 export async function foldRecord(rows: ReadonlyMap<number, Uint8Array>): Promise<Changes> {
   const record = decodeRecord(rows.get(RECORD_KEY));
-  // Without the record's log entry, a snapshot is newer than the record.
-  if (record?.engineVersion === undefined || !rows.has(record.index)) return new Map();
-  const engine = await Engine.start(record.node, [], withCommitIndex(rows, record.index), record.engineVersion);
+  if (record?.engineVersion === undefined) return new Map();
   const changes = new Map<number, Uint8Array | undefined>([[RECORD_KEY, undefined]]);
+  // Without the record's log entry, a snapshot is newer than the record.
+  if (!rows.has(record.index)) return changes;
+  const engine = await Engine.start(record.node, [], withCommitIndex(rows, record.index), record.engineVersion);
   engine.saveSoon();
   for (let turns = 0; turns < MAX_TURNS && !changes.has(SNAPSHOT_KEY); turns += 1) {
     for (const item of engine.turn(0)) {

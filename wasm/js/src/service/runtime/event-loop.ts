@@ -251,7 +251,7 @@ export class EventLoop<State, Command> {
         this.#guard.apply(item);
         if (this.#standalone !== undefined && this.#machine.gap !== undefined) throw this.#machine.gap;
         this.#snapshots.onCommand(item.command, performance.now() - startMs);
-        this.#standalone?.onCommand(item.index, this.#now());
+        this.#standalone?.onCommand(item, this.#now());
         return this.#onApplied(item.index);
       }
       case "finalized":

@@ -1,6 +1,6 @@
 import { BACKUP_KEY, decodeBackup, encodeBackup } from "../storage/backup.js";
 import type { Acknowledgement, ClientWrite, Engine } from "../engine/engine.js";
-import type { Changes } from "../base/items.js";
+import type { Apply, Changes } from "../base/items.js";
 import { RECORD_KEY, SNAPSHOT_KEY } from "../storage/keys.js";
 import type { MachineState } from "../machine/machine.js";
 import { MAX_REJECTIONS, UNTAGGED } from "../machine/rejections.js";
@@ -11,7 +11,7 @@ import { type SnapshotDefect, describeDefect } from "../machine/snapshot-defect.
 const MAX_EAGER_LENGTH = 1 << 17;
 /** What the session of a client takes in a snapshot. */
 const SESSION_BYTES = 23;
-/** A record takes the place of that snapshot if the sessions are longer than this, and longer than the state. */
+/** Up to this length, sessions are not worth a record. */
 const MAX_EAGER_SESSION_BYTES = 1 << 12;
 /** A larger state waits until writes have paused for this long, and for a second for each megabyte. */
 const MIN_PAUSE_MS = 250;
@@ -38,6 +38,8 @@ export class Standalone<State, Command> {
   #changedMs: number | undefined = 0;
   /** The index of the last command. */
   #lastCommand = 0;
+  /** The length of the commands since the last snapshot. */
+  #logLength = 0;
   /** Whether the newest stored state is in a record. */
   #hasRecord = false;
   /** The result of the last check of the state. */
@@ -69,7 +71,8 @@ export class Standalone<State, Command> {
     this.#isStateChecked = false;
   }
 
-  onCommand(index: number, nowMs: number): void {
+  onCommand({ index, command }: Apply, nowMs: number): void {
+    this.#logLength += command.length;
     this.#lastCommand = index;
     if (this.#changedMs !== -Infinity) this.#changedMs = nowMs;
     this.#isStateChecked = false;
@@ -116,11 +119,12 @@ export class Standalone<State, Command> {
     return false;
   }
 
-  /** A conversion needs a snapshot, because its backup is stored with that. */
+  /** A record pays while the sessions are longer than the state, and longer than the log that it makes the node keep. */
   #prefersRecord(): boolean {
     const { savedLength } = this.#machine;
-    const hasManySessions = SESSION_BYTES * this.#engine.sessionCount > Math.max(savedLength, MAX_EAGER_SESSION_BYTES);
-    return hasManySessions && savedLength <= MAX_EAGER_LENGTH && this.#nextBackup === undefined;
+    // The backup of a conversion is stored with a snapshot.
+    if (savedLength > MAX_EAGER_LENGTH || this.#nextBackup !== undefined) return false;
+    return SESSION_BYTES * this.#engine.sessionCount > Math.max(savedLength, this.#logLength, MAX_EAGER_SESSION_BYTES);
   }
 
   /**
@@ -147,6 +151,7 @@ export class Standalone<State, Command> {
     if (!changes.has(SNAPSHOT_KEY)) return;
     if (this.#hasRecord) this.#changes.set(RECORD_KEY, undefined);
     this.#hasRecord = false;
+    this.#logLength = 0;
     if (this.#nextBackup === undefined) return;
     this.#changes.set(BACKUP_KEY, this.#nextBackup);
     this.#nextBackup = undefined;
