@@ -16,7 +16,7 @@ use crate::ports;
 
 const MAX_HANDSHAKE: usize = 1 << 16;
 /// The server's `Details`, with each field empty.
-const DETAILS: [u8; 6] = [0; 6];
+const DETAILS: [u8; 8] = [0; 8];
 
 /// The peers of a case. Each responds to a handshake as the case says, and then closes the connection.
 #[derive(Debug)]

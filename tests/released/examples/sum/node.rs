@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! found ID ADDRESS...      one of the first nodes, which have these addresses
+//! hold ID ADDRESS...       the same, and the node holds upgrades
 //! peers N ADDRESS...       the node at the N-th address of this peer list
 //! join ID ADDRESS MEMBER   a new node
 //! restore ID ADDRESS       the only node of a new cluster, from the last backup
@@ -33,6 +34,9 @@ pub(crate) async fn run<M: Total>(arguments: &[&str]) -> Result<()> {
     let builder = |id: &str| anyhow::Ok(Service::<M>::builder(id.parse()?, id));
     let builder = match *arguments {
         ["found", id, ref all @ ..] => builder(id)?.first_nodes((1..).zip(all.to_vec())),
+        ["hold", id, ref all @ ..] => builder(id)?
+            .first_nodes((1..).zip(all.to_vec()))
+            .hold_upgrades(true),
         ["peers", host, ref all @ ..] => {
             Service::<M>::with_peers(host, all.to_vec()).address(all[host.parse::<usize>()? - 1])
         }
