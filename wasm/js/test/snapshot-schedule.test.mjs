@@ -29,9 +29,9 @@ test("with a small state, a snapshot waits for 1,000 commands", async () => {
 });
 
 test("with a large state, a snapshot waits until the log is as large", async () => {
-  // With its header and its place in memory, a short command counts as about 150 bytes.
+  // With its header and its place in memory, a short command counts as about 120 bytes.
   const commands = await commandsPerSnapshot({ stateBytes: 450_000 });
-  assert.ok(commands > 2_500 && commands < 3_500, `${commands} commands`);
+  assert.ok(commands > 3_200 && commands < 4_200, `${commands} commands`);
 });
 
 test("if `apply` is slow, a snapshot keeps the replay short, but waits for 1,000 commands", async () => {
