@@ -51,10 +51,12 @@ fn payload_at(replica: &Replica<Payload>, index: u64) -> Option<&[u8]> {
 }
 
 impl Admission<Machine, Payload> for Verdicts {
-    const MARKS: bool = true;
-
     fn judge(&mut self, _: &Proposal<'_, Machine, Payload>) -> Result<(), Rejection> {
         Ok(())
+    }
+
+    fn marks(&self) -> bool {
+        self.judge.is_some()
     }
 
     fn mark(&mut self, proposal: &Proposal<'_, Machine, Payload>) -> Option<u8> {

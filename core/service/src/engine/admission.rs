@@ -32,9 +32,6 @@ pub enum Rejection {
 
 /// Admission control: decides on the leader which commands enter the log.
 pub trait Admission<M, P> {
-    /// Whether the engine calls [`mark`](Self::mark). It is a constant, so that firmware has no code for marks.
-    const MARKS: bool = false;
-
     /// Admits or rejects a command.
     fn judge(&mut self, proposal: &Proposal<'_, M, P>) -> Result<(), Rejection>;
 
@@ -43,6 +40,11 @@ pub trait Admission<M, P> {
     fn dry_run(&mut self, proposal: &Proposal<'_, M, P>) -> Result<(), Error> {
         let _ = proposal;
         Ok(())
+    }
+
+    /// Returns whether the engine calls [`mark`](Self::mark). Where it is always `false`, the program has no code for marks.
+    fn marks(&self) -> bool {
+        false
     }
 
     /// Returns a byte to append to an admitted command, from which all nodes learn the outcome of the dry run. The command

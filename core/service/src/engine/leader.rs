@@ -79,7 +79,7 @@ impl LeaderState {
                     time_ms,
                     command,
                 };
-                let marked = match A::MARKS {
+                let marked = match admission.marks() {
                     true => admission::mark(admission, (replica, state), entry(command)),
                     false => None,
                 };
