@@ -79,10 +79,13 @@ pub(crate) fn image(name: &str) -> Result<PathBuf> {
     build::convert(BOARD, &built)
 }
 
-/// Builds a program for the Pico on the libraries of another source tree, such as that of a release.
-pub(crate) fn image_on(tree: &Path, name: &str, main: String) -> Result<PathBuf> {
+/// Builds these files of an example for the Pico, on the libraries of the same source tree, such as that of a release.
+pub(crate) fn image_on(tree: &Path, name: &str, example: &str, files: &[&str]) -> Result<PathBuf> {
     let mut package = Package::lights()?;
-    package.set_program(main);
+    package.set_program(String::new());
+    for file in files {
+        package.copy(&tree.join("embedded-example").join(example), file)?;
+    }
     append_to_manifest(
         &mut package,
         "[dependencies.raftbare]\npath = \"../../core\"\n",
