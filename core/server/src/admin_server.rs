@@ -22,7 +22,7 @@ use crate::admin::protocol::{self, NodeInfo, Reply, Request, Session};
 use crate::admin::socket;
 use crate::net::handshake::PeerInfo;
 use crate::net::stream::Stream;
-use crate::rpc::connection::Connections;
+use crate::rpc::connection::{AdminCaller, Connections};
 use crate::service::handle::NodeHandle;
 use crate::util::tasks::{Task, task};
 use crate::{Error, Finding, Stop, StopKind};
@@ -34,6 +34,8 @@ const FORWARD_TIMEOUT: Duration = Duration::from_secs(30);
 const FORMAT_WAIT: Duration = Duration::from_secs(3);
 /// How long a stopping node waits until the open requests have their replies.
 const DRAIN: Duration = Duration::from_millis(500);
+const CLIENT_CERTIFICATE: &str = "a certificate that is limited to clientAuth cannot change the cluster: use a certificate \
+    without that limit, or --data-dir on the node's machine";
 
 pub(crate) struct AdminServer {
     handle: NodeHandle,
@@ -55,11 +57,10 @@ impl AdminServer {
             stopping: watch::Sender::new(None),
         });
         let (remote, local) = (this.clone(), this.clone());
-        connections
-            .set_admin(move |stream, caller| remote.clone().serve_port(stream, caller.as_ref()));
+        connections.set_admin(move |stream, caller| remote.clone().serve_port(stream, &caller));
         let runtime = connections.peers.links.runtime();
         let _entered = runtime.enter();
-        let serve = move |stream| local.clone().serve(stream);
+        let serve = move |stream| local.clone().serve(stream, false);
         runtime.spawn(socket::serve(&config.socket, serve));
         this
     }
@@ -74,19 +75,19 @@ impl AdminServer {
     }
 
     /// Serves a connection to the node's port. Members are always admitted: they relay the requests of their own sockets.
-    fn serve_port(self: Arc<Self>, mut stream: Stream, caller: Option<&PeerInfo>) -> Task {
+    fn serve_port(self: Arc<Self>, mut stream: Stream, caller: &AdminCaller) -> Task {
         let identity = &self.handle.peers.identity;
         let id = identity.id();
         let refusal = match caller {
-            None if self.config.is_remote => None,
-            None => Some(format!(
+            AdminCaller::Tool { .. } if self.config.is_remote => None,
+            AdminCaller::Tool { .. } => Some(format!(
                 "node {id} allows no administration over the network: use --data-dir on its machine, or start it with TLS \
                  and `remote_admin`"
             )),
-            Some(_) if identity.with_membership(|it| it.members().is_empty()) => {
+            AdminCaller::Member(_) if identity.with_membership(|it| it.members().is_empty()) => {
                 Some(reports::KNOWS_NO_MEMBERS.into())
             }
-            Some(&PeerInfo {
+            &AdminCaller::Member(PeerInfo {
                 id: from, store, ..
             }) => {
                 let listed = identity
@@ -95,21 +96,22 @@ impl AdminServer {
                     .then(|| format!("node {id} does not list node {from} as a member"))
             }
         };
+        let is_client = matches!(caller, AdminCaller::Tool { is_client: true });
         match refusal {
-            None => self.serve(stream),
+            None => self.serve(stream, is_client),
             Some(reason) => task(async move { drop(protocol::refuse(&mut stream, reason).await) }),
         }
     }
 
-    fn serve(self: Arc<Self>, mut stream: Stream) -> Task {
+    fn serve(self: Arc<Self>, mut stream: Stream, is_client: bool) -> Task {
         task(async move {
-            if let Err(error) = self.answer(&mut stream).await {
+            if let Err(error) = self.answer(&mut stream, is_client).await {
                 debug!(%error, "an admin connection has failed");
             }
         })
     }
 
-    async fn answer(&self, stream: &mut Stream) -> io::Result<()> {
+    async fn answer(&self, stream: &mut Stream, is_client: bool) -> io::Result<()> {
         let info = NodeInfo {
             id: self.id(),
             service: self.handle.machine.service_name.to_owned(),
@@ -120,6 +122,10 @@ impl AdminServer {
             Request::Cluster | Request::Node | Request::Observe | Request::View
         ) {
             info!(?request, "received an admin request");
+            // A client may read the whole state anyway.
+            if is_client && !matches!(request, Request::Backup) {
+                return protocol::refuse(stream, CLIENT_CERTIFICATE.into()).await;
+            }
             let ends_blockage = match request {
                 Request::Skip { index, .. } => self.handle.can_interrupt(index),
                 _ => matches!(request, Request::Interrupt { .. }),
@@ -187,6 +193,14 @@ impl AdminServer {
             }
             Request::Resync { id, from } => {
                 reply(stream, self.resync(id, from), &mut stopping).await
+            }
+            Request::TakeSnapshot => {
+                let index = async { handle.take_snapshot().await.map_err(|it| it.to_string()) };
+                reply(stream, index, &mut stopping).await
+            }
+            Request::Results => {
+                drop(stopping);
+                backup::send_results(handle, stream).await
             }
             Request::Backup => {
                 // A stopping node need not wait for a backup.

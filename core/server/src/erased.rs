@@ -52,6 +52,9 @@ pub(crate) trait AnyEngine: Any {
     fn finalize_upgrade(&mut self, now_ms: u64) -> Result<bool, Obstacle>;
     fn is_checking_steps(&self) -> bool;
     fn cancel_finalization(&mut self) -> Option<NodeId>;
+    fn save_soon(&mut self) -> bool;
+    fn is_saving_snapshot(&self) -> bool;
+    fn snapshot_closes_rollback_window(&self) -> bool;
 }
 
 impl dyn AnyEngine {
@@ -117,5 +120,17 @@ impl<M: StateMachine> AnyEngine for Engine<M, Payload> {
 
     fn cancel_finalization(&mut self) -> Option<NodeId> {
         self.cancel_finalization()
+    }
+
+    fn save_soon(&mut self) -> bool {
+        self.save_soon()
+    }
+
+    fn is_saving_snapshot(&self) -> bool {
+        self.is_saving_snapshot()
+    }
+
+    fn snapshot_closes_rollback_window(&self) -> bool {
+        self.snapshot_closes_rollback_window()
     }
 }

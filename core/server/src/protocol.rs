@@ -4,8 +4,8 @@
 //!
 //! May import `erased` and the modules before it in `lib.rs`.
 
+pub(crate) mod client_types;
 pub(crate) mod command;
-pub(crate) mod command_types;
 pub(crate) mod encoding;
 pub(crate) mod format;
 #[cfg(feature = "web")]
@@ -54,7 +54,7 @@ pub(crate) enum Request {
     Read { known: u64 },
     /// A long poll for the first state after index `known`.
     Watch { known: u64 },
-    /// A query, which the node evaluates.
+    /// A query, which the node evaluates. The client's [types](client_types) can follow in the same frame.
     Query {
         when: When,
         #[serde(with = "as_bytes")]

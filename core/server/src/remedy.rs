@@ -98,6 +98,8 @@ pub enum Action {
     Unlist,
     /// Create a new, empty cluster of the running nodes. That does nothing unless all of them answer, and none has data.
     Init,
+    /// Let a node that counts as diverged serve its state again. This [can lose data](Remedy::can_lose_data).
+    KeepState,
 }
 
 impl Action {
@@ -122,7 +124,7 @@ impl Remedy {
     pub fn can_lose_data(&self) -> bool {
         matches!(
             self.action,
-            Action::Skip { .. } | Action::Recover | Action::Restore
+            Action::Skip { .. } | Action::Recover | Action::Restore | Action::KeepState
         )
     }
 
@@ -139,6 +141,7 @@ impl Remedy {
             Action::Transfer => format!("transfer {}", self.node?),
             Action::Remove | Action::Replace => format!("remove {}", self.node?),
             Action::Resync => format!("resync {}", self.node?),
+            Action::KeepState => format!("resync {0} --from {0}", self.node?),
             Action::Skip { index } => format!("skip {index}"),
             Action::Init => "init".into(),
             Action::Recover => "recover".into(),
@@ -220,6 +223,7 @@ impl Action {
             Self::Skip { index } => {
                 &format!("skip command {index}, which drops it even if it was acknowledged")
             }
+            Self::KeepState => "let NODE serve its state again, although its answers can be wrong",
             Self::Recover => {
                 "stop all servers, and recover NODE, which gives up the writes that it lacks"
             }

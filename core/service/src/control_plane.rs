@@ -9,7 +9,7 @@ use raftbare::replica::{Payload, Problem, Trouble};
 use raftbare::{Node, NodeId};
 
 use crate::driver::Stop;
-use crate::engine::{Engine, Output, Packet};
+use crate::engine::{self, Engine, Output, Packet, Proposal, Rejection};
 use crate::maintenance::Maintenance;
 use crate::maintenance::consistency_check::ConsistencyCheck;
 use crate::maintenance::diagnostics::{Diagnostics, LeaderChange, Times};
@@ -59,6 +59,8 @@ pub struct ControlPlane {
     quorum_probe: QuorumProbe,
     refused_leader: RefusedLeader,
     stores: Stores,
+    /// The last index of the log at the start, until this node has applied it.
+    replays_to: Option<u64>,
     /// Set from the start of a graceful shutdown on. A shutdown cannot be cancelled. It waits for elections, so
     /// its times are on the slow clock of [`Timing`].
     handover: Option<Handover>,
@@ -104,6 +106,21 @@ pub struct TurnEvents<M> {
     pub poisoned_state: Option<Replicated<M>>,
 }
 
+/// The admission control of a server. It rejects no command, but can let all of them wait.
+struct Intake {
+    is_open: bool,
+}
+
+impl<M, P> engine::Admission<M, P> for Intake {
+    fn judge(&mut self, _: &Proposal<'_, M, P>) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn is_open(&self) -> bool {
+        self.is_open
+    }
+}
+
 impl ControlPlane {
     /// The node prevents the automatic skip of a poison command.
     pub const SKIP_BLOCKED: Trouble = Trouble::new(
@@ -133,6 +150,7 @@ impl ControlPlane {
     ) -> Self {
         Self {
             diagnostics: Diagnostics::new(node, 0),
+            replays_to: Some(node.log().last_position().index.get()),
             maintenance,
             witness_policy,
             commit_notice: CommitNotice::default(),
@@ -170,8 +188,7 @@ impl ControlPlane {
                 // The check must learn that a snapshot is arriving, even if the database holds that snapshot back.
                 check.on_packet(engine, from, packet);
                 if database.accepts_packet(engine, packet) {
-                    let mut durability = self.stores.durability(engine.replica());
-                    engine.receive_with(&mut durability, from, packet, now_ms);
+                    engine.receive_with(&mut self.intake(engine), from, packet, now_ms);
                     return true;
                 }
             }
@@ -217,9 +234,9 @@ impl ControlPlane {
 
         // 5. The engine fires its timers, applies commands and emits. The runtime never sees the reads of the probe.
         let is_timeout = engine.is_timer_due(now_ms);
+        let mut intake = self.intake(engine);
         let probe = &mut self.quorum_probe;
-        let mut durability = self.stores.durability(engine.replica());
-        engine.outputs_with(&mut durability, now_ms, |output| match output {
+        engine.outputs_with(&mut intake, now_ms, |output| match output {
             Output::Answer(id, answer) if probe.awaits(id) => probe.on_answer(answer.is_ok()),
             output => emit(output),
         })?;
@@ -252,6 +269,19 @@ impl ControlPlane {
             is_timeout,
             poisoned_state,
         })
+    }
+
+    /// Decides whether commands may enter the log.
+    ///
+    /// A node without peers stops at a stored command that it cannot read. If it had logged a command of its own types by then,
+    /// the previous binary would stop at that one.
+    fn intake<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) -> Intake {
+        self.replays_to.take_if(|last| *last <= engine.applied());
+        let is_alone = engine.replica().node().peers().next().is_none();
+        let is_durable = self.stores.durability(engine.replica()) == Durability::Durable;
+        Intake {
+            is_open: is_durable && !(is_alone && self.replays_to.is_some()),
+        }
     }
 
     fn step_refused_leader<M: RawMachine, P: Payload>(

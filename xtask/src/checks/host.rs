@@ -36,6 +36,12 @@ pub(crate) fn incidents() -> Result<()> {
     selected_tests::run(cargo().args(["test", "--locked", "--test=incidents", "--", "--ignored"]))
 }
 
+/// Runs the tests of a service's releases without debug assertions in the server, which then refuses more binaries.
+pub(crate) fn release_checks() -> Result<()> {
+    let setting = "profile.test.package.raftbare-server.debug-assertions=false";
+    selected_tests::run(cargo().args(["test", "--locked", "--test=releases", "--config", setting]))
+}
+
 /// Runs the ignored test in which an operator follows the remedies of real nodes.
 pub(crate) fn operator() -> Result<()> {
     selected_tests::run(

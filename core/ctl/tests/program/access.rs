@@ -85,6 +85,60 @@ async fn the_port_admits_the_tool_only_if_the_builder_allows_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_certificate_of_a_client_changes_nothing() {
+    if has_passed_in_own_process() {
+        return;
+    }
+    let mut cluster = Cluster::<Sum>::new(1);
+    let (dir, tls) = (cluster.path(1), self_signed(&cluster));
+    let key = rcgen::KeyPair::generate().unwrap();
+    let mut params = rcgen::CertificateParams::default();
+    params
+        .distinguished_name
+        .push(rcgen::DnType::CommonName, "shop");
+    params.extended_key_usages = vec![rcgen::ExtendedKeyUsagePurpose::ClientAuth];
+    let certificate = params.self_signed(&key).unwrap().pem();
+    let both = fs::read_to_string(&tls.ca).unwrap() + &certificate;
+    for (name, pem) in [
+        ("shop.key", key.serialize_pem()),
+        ("shop.pem", certificate),
+        ("ca", both),
+    ] {
+        fs::write(cluster.path(name), pem).unwrap();
+    }
+    let ca = cluster.path("ca");
+    let builder = cluster.builder(1).tls(Tls { ca, ..tls }).remote_admin(true);
+    cluster.start_with(1, builder).await;
+
+    let node = format!("--node {} --tls-ca ca", cluster.address(1));
+    let client = format!("{node} --tls-certificate shop.pem --tls-key shop.key");
+    for (command, text) in [
+        ("status", "healthy"),
+        ("doctor", "healthy"),
+        ("backup b", "Wrote"),
+    ] {
+        eventually(&dir, &format!("{command} {client}"), 0, text);
+    }
+    for command in [
+        "remove 1",
+        "transfer 1",
+        "take-snapshot",
+        "finalize-upgrade",
+        "resync 1",
+        "skip 1",
+    ] {
+        expect(
+            &dir,
+            &format!("{command} {client}"),
+            1,
+            "limited to clientAuth",
+        );
+    }
+    let admin = format!("take-snapshot {node} --tls-certificate c --tls-key k");
+    expect(&dir, &admin, 0, "has a snapshot");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn init_at_the_port_of_a_waiting_node_names_the_data_directory() {
     if has_passed_in_own_process() {
         return;

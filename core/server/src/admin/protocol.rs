@@ -68,6 +68,10 @@ pub(crate) enum Request {
     },
     /// Returns a [`BackupHeader`], followed by the backup.
     Backup,
+    /// Returns the log index of the snapshot.
+    TakeSnapshot,
+    /// Returns a [`ResultsHeader`], followed by a state.
+    Results,
     /// Returns a description of the command. Changes nothing unless `is_confirmed`.
     Skip {
         index: u64,
@@ -142,6 +146,18 @@ pub(crate) struct BackupHeader {
     pub(crate) may_lack_volume: bool,
     /// Whether the node has diverged from the majority.
     pub(crate) has_diverged: bool,
+    /// Whether the node's database has a corrupt page, which the check of a copy can miss.
+    #[serde(default)] // A node of 0.1.13 does not send it.
+    pub(crate) is_corrupt: bool,
+}
+
+/// Announces what a node has computed from its log, for the replay check of another binary. The state follows as a backup does.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct ResultsHeader {
+    /// The content of the file `replay-check-ID`.
+    pub(crate) record: Vec<u8>,
+    /// The length of the state.
+    pub(crate) len: u64,
 }
 
 pub(crate) async fn send(

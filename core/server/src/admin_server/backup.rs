@@ -1,16 +1,17 @@
-//! Streams a backup to an admin connection. The node writes no file, so a backup cannot fill its disk for good.
+//! Streams a copy of the state to an admin connection. The node keeps no file, so a copy cannot fill its disk for good.
 
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::sync::oneshot;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use crate::Error;
-use crate::admin::protocol::{self, BackupHeader, Reply};
+use crate::admin::protocol::{self, BackupHeader, Reply, ResultsHeader};
 use crate::cluster::{bootstrap, problems};
-use crate::inbox::Exported;
+use crate::inbox::{Exported, Input, Results};
 use crate::net::frames::write_frame;
 use crate::net::stream::Stream;
 use crate::service::handle::NodeHandle;
@@ -40,6 +41,7 @@ pub(super) async fn send(handle: &NodeHandle, to: &mut Stream) -> io::Result<()>
             len,
             may_lack_volume,
             has_diverged: problems::has_diverged(&handle.status()),
+            is_corrupt: problems::is_corrupt(&handle.status()),
         })
     };
     match exported {
@@ -48,13 +50,7 @@ pub(super) async fn send(handle: &NodeHandle, to: &mut Stream) -> io::Result<()>
             let len = state.len() + (head.len() + tail.len()) as u64;
             protocol::send(to, &header(Some(len))).await?;
             send_part(to, &head).await?;
-            let (state, mut offset) = (Arc::new(state), 0);
-            while offset < state.len() {
-                let state = state.clone();
-                let part = spawn_blocking(job(move || state.part(offset))).await??;
-                send_part(to, &part).await?;
-                offset += part.len() as u64;
-            }
+            send_spool(to, state).await?;
             send_part(to, &tail).await?;
             send_part(to, &[]).await
         }
@@ -64,6 +60,30 @@ pub(super) async fn send(handle: &NodeHandle, to: &mut Stream) -> io::Result<()>
             transfer.send(to).await
         }
     }
+}
+
+/// Sends what `check-upgrade` compares with its own results.
+pub(super) async fn send_results(handle: &NodeHandle, to: &mut Stream) -> io::Result<()> {
+    let (sender, results) = oneshot::channel();
+    let _ = handle.inbox.send(Input::ExportResults(sender));
+    let Ok(Results { record, state }) = results.await else {
+        return protocol::refuse(to, "this node has no results to compare".into()).await;
+    };
+    let len = state.len();
+    protocol::send(to, &Reply::Ok(ResultsHeader { record, len })).await?;
+    send_spool(to, state).await?;
+    send_part(to, &[]).await
+}
+
+async fn send_spool(to: &mut Stream, spool: Spool) -> io::Result<()> {
+    let (spool, mut offset) = (Arc::new(spool), 0);
+    while offset < spool.len() {
+        let spool = spool.clone();
+        let part = spawn_blocking(job(move || spool.part(offset))).await??;
+        send_part(to, &part).await?;
+        offset += part.len() as u64;
+    }
+    Ok(())
 }
 
 async fn send_part(to: &mut Stream, part: &[u8]) -> io::Result<()> {

@@ -39,6 +39,8 @@ mod state;
 mod step_error;
 #[cfg(test)]
 mod tests;
+#[cfg(feature = "ctl")]
+mod upgrade_check;
 mod validation;
 mod writer;
 

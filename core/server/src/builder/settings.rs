@@ -24,10 +24,9 @@ use crate::node::launch::{RunNode, start};
 #[cfg(feature = "web")]
 use crate::rpc::web::{self, Web};
 use crate::service::handle::NodeHandle;
-use crate::storage::blank::is_blank;
+use crate::storage::data_dir;
 use crate::storage::log::LogStore;
 use crate::storage::open::{Open, OpenStore, STORE, open, stored_id};
-use crate::storage::{data_dir, markers};
 #[cfg(feature = "http")]
 use crate::telemetry::http::HttpServer;
 use crate::util::tasks::{Task, task};
@@ -185,32 +184,9 @@ impl Settings {
             if needs_data && matches!(LogStore::exists(&data_dir.join(STORE)), Ok(false)) {
                 return Err(bootstrap::forbidden(id, &data_dir));
             }
-            let store = data_dir.join(STORE);
-            // The errors below say more about a store that is inaccessible, or that belongs to another service.
-            let is_own = markers::service(&store)
-                .is_ok_and(|name| name.is_empty() || name == machine.service_name);
-            let new_order = match is_own {
-                true => (machine.command_order)().check(&store, accepted_order.as_deref())?,
-                false => None,
-            };
             let opened = open(id, &data_dir)?;
-            let is_empty = is_blank(&opened.1);
-            markers::check_kind(&store, machine.backend.has_database, is_empty)?;
-            let new_types = match is_own {
-                true => (machine.types)().check(&store, &opened, accepted_order.as_deref())?,
-                false => None,
-            };
-            if !is_own {
-                // This refusal must precede the replay of another service's commands.
-                markers::claim(&store, machine.service_name)?;
-            }
-            let record_binary = move || {
-                markers::claim(&store, machine.service_name)?;
-                if let Some(order) = new_order {
-                    order.write(&store)?;
-                }
-                new_types.map_or(Ok(()), |types| types.write(&store))
-            };
+            let record_binary =
+                machine.check_store(data_dir.join(STORE), &opened, accepted_order.as_deref())?;
             Ok(OpenStore {
                 store: Box::new(opened.0),
                 stored: opened.1,

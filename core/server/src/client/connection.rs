@@ -1,16 +1,16 @@
 //! [`Connection`]: a client's connection to one node.
 
-use std::io;
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
+use std::{io, mem};
 
 use tokio::io::{AsyncBufRead as _, AsyncRead, BufReader, ReadBuf};
 use tokio::task::unconstrained;
 use tokio::time::{Instant, Sleep, sleep, timeout};
 
-use crate::net::frames::{buffered, read_frame, write_value};
-use crate::net::handshake::{Details, Hello, Refusal, decode, dial, too_old};
+use crate::net::frames::{buffered, read_frame, write_frame, write_value};
+use crate::net::handshake::{Details, Hello, Refusal, decode, dial, encode, too_old};
 use crate::net::links::MAX_HANDSHAKE;
 use crate::net::stream::Stream;
 use crate::net::tls::Tls;
@@ -32,6 +32,8 @@ pub(super) struct Responder {
 pub(super) struct Connection {
     stream: BufReader<Stream>,
     pub(super) node: Responder,
+    /// Whether a query has carried the client's types.
+    has_sent_query: bool,
 }
 
 impl Connection {
@@ -59,6 +61,7 @@ impl Connection {
                     incarnation,
                     version,
                 },
+                has_sent_query: false,
             },
             members,
         ))
@@ -82,6 +85,7 @@ impl Connection {
     pub(super) async fn send_request(
         &mut self,
         request: &Request,
+        query_types: &[u8],
         idle_timeout: Duration,
     ) -> io::Result<(Response, Option<Members>)> {
         let len = match request {
@@ -90,7 +94,13 @@ impl Connection {
         };
         let first = idle_timeout.saturating_add(TIMEOUT_PER_BYTE * len);
         let deadline = pin!(sleep(first));
-        timeout(first, write_value(&mut self.stream, request, MAX_FRAME)).await??;
+        let is_query = matches!(request, Request::Query { .. });
+        if is_query && !mem::replace(&mut self.has_sent_query, true) {
+            let frame = [&encode(request), query_types].concat();
+            timeout(first, write_frame(&mut self.stream, &frame, MAX_FRAME)).await??;
+        } else {
+            timeout(first, write_value(&mut self.stream, request, MAX_FRAME)).await??;
+        }
         let mut reader = IdleTimeout {
             stream: &mut self.stream,
             deadline,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
-use std::sync::Mutex;
+use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
 use tokio::sync::SemaphorePermit;
@@ -34,6 +34,8 @@ pub(super) struct Nodes {
     pub(super) seeds: Vec<String>,
     /// What this client says about itself in each handshake.
     details: Details,
+    /// The encoded types of queries and results, from the first query on.
+    pub(super) query_types: OnceLock<Vec<u8>>,
     tls: Option<Tls>,
     routing: Mutex<Routing>,
     /// All its idle connections lead to the current address, so add one only while `routing` is locked.
@@ -77,6 +79,7 @@ impl Nodes {
         let this = Self {
             seeds,
             details,
+            query_types: OnceLock::new(),
             tls,
             routing,
             pool: Pool::new(),
@@ -166,10 +169,11 @@ impl Nodes {
                     return Ok(None);
                 };
                 attempts.on_send(&request);
+                let types = self.query_types.get().map_or(&[][..], Vec::as_slice);
                 let result = if request.is_watch() {
                     // A long poll is not a failure, so its time does not count against the limit, unless an attempt has failed.
                     let sent = Instant::now();
-                    let result = connection.send_request(&request, idle_timeout).await;
+                    let result = connection.send_request(&request, types, idle_timeout).await;
                     if sent.elapsed() > HEALTHY_POLL + idle_timeout {
                         // The cluster has worked since the earlier failures.
                         (started, failures) = (Instant::now(), Failures::default());
@@ -178,7 +182,11 @@ impl Nodes {
                     }
                     result
                 } else {
-                    timeout(left(), connection.send_request(&request, idle_timeout)).await?
+                    timeout(
+                        left(),
+                        connection.send_request(&request, types, idle_timeout),
+                    )
+                    .await?
                 };
                 let (response, members) = result?;
                 self.release(&address, connection);

@@ -8,6 +8,7 @@ use raftbare_service::{Queries, decode};
 use super::Client;
 use crate::Error;
 use crate::error::JSON_TYPES;
+use crate::protocol::client_types::QueryTypes;
 use crate::protocol::format::Format;
 use crate::protocol::{Request, Response, When};
 use crate::util::resumable::Resumable;
@@ -20,7 +21,8 @@ type Found = (u64, Arc<Vec<u8>>);
 impl<M: Queries> Client<M> {
     /// A linearizable query: the result reflects every write that was acknowledged before this call.
     ///
-    /// The nodes need [`Builder::queries`](crate::Builder::queries).
+    /// The nodes need [`Builder::queries`](crate::Builder::queries). The call fails with [`Error::Invalid`] if the node's types
+    /// of queries or results have another order than this client's, as after an inserted variant.
     pub async fn query(&self, query: M::Query) -> Result<M::Found, Error> {
         decode_found::<M>(&self.find(encode::<M>(query), When::Fresh).await?.1)
     }
@@ -49,6 +51,8 @@ impl<M: Queries> Client<M> {
         when: When,
     ) -> impl Future<Output = Result<Found, Error>> + use<M> {
         let (nodes, timeout) = (self.nodes.clone(), self.timeout);
+        let types = || QueryTypes::of::<M::Query, M::Found>().to_bytes();
+        nodes.query_types.get_or_init(types);
         async move {
             let query = query?;
             let request = |_| Request::Query {

@@ -85,8 +85,8 @@ table! {
     }
     StoreMissing = "store_missing" {
         define(STORE_MISSING) => at_node(Backup),
-            "has lost its store while running, so its writes are not durable unless the store is moved back, and its memory \
-             can be the last copy";
+            "has lost its store, or a part of it, while running. So its writes are not durable unless those files are moved back, \
+             and its memory can be the last copy";
     }
     NotDurable = "not_durable" {
         trouble(ControlPlane::NOT_DURABLE) => DOCTOR,
@@ -298,8 +298,8 @@ table! {
     }
     Diverged = "diverged" {
         trouble(ConsistencyCheck::DIVERGED) => at_node(Resync),
-            "has diverged from the majority of the servers, so its reads and backups can be wrong. But if a disk was rolled back \
-             or copied, it may have the only copy of acknowledged writes";
+            "has diverged from the majority of the servers, or has a corrupt database, so its reads and backups can be wrong. But \
+             if a disk was rolled back or copied, it may have the only copy of acknowledged writes";
     }
     Quarantined = "quarantined" {
         trouble(ConsistencyCheck::QUARANTINED) => at_node(Resync),

@@ -116,6 +116,15 @@ pub(crate) fn has_diverged(status: &Status) -> bool {
     is_diverged(status, status.id)
 }
 
+/// Returns whether this node's database has a corrupt page.
+pub(crate) fn is_corrupt(status: &Status) -> bool {
+    status.problems.iter().any(|&problem| {
+        // The same kind also names another member that has sent a damaged database.
+        let is_own = matches!(problem, Problem::Troubled { node, .. } if node.get() == status.id);
+        is_own && kind_of(problem) == Kind::DatabaseCorrupt
+    })
+}
+
 /// Returns whether the status names node `id` as diverged.
 pub(crate) fn is_diverged(status: &Status, id: u64) -> bool {
     let (node, trouble) = (NodeId::new(id), ConsistencyCheck::DIVERGED);

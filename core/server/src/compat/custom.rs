@@ -358,7 +358,7 @@ impl<M: StateMachine + Send> Access<M> {
                 engine: node.engine.downcast(),
                 now_ms: node.now_ms,
                 busy: node.busy,
-                store_times: node.store_times,
+                store_times: node.disk.times(),
             })
         })
         .await

@@ -1,4 +1,4 @@
-//! `transfer`, `remove`, `resync` and `skip`: the subcommands that change a running cluster.
+//! `transfer`, `remove`, `resync`, `take-snapshot` and `skip`: the subcommands that change a running cluster.
 
 use std::time::Duration;
 
@@ -109,6 +109,29 @@ impl Resync {
                  seconds, or longer for a large state. Wait that long before you run `doctor`.",
             );
         }
+        Ok(())
+    }
+}
+
+/// The arguments of `take-snapshot`.
+#[derive(Debug, clap::Args)]
+pub struct TakeSnapshot {
+    #[command(flatten)]
+    target: Target,
+}
+
+impl TakeSnapshot {
+    pub(super) async fn run(self, service: &str) -> Outcome {
+        let mut session = self.target.connect(service).await?;
+        let id = session.node.id;
+        let progress = spinner(format!("node {id} takes a snapshot"));
+        // The node has its own timeout, apart from the time for writing the snapshot.
+        let request = session.request(Request::TakeSnapshot, Duration::MAX);
+        let index: u64 = request.await?;
+        drop(progress);
+        print(format_args!(
+            "Node {id} has a snapshot up to log index {index}, and has deleted the log before it."
+        ));
         Ok(())
     }
 }

@@ -188,6 +188,14 @@ impl<'a> Census<'a> {
         groups.iter().any(|kinds| self.find(id, kinds).is_some())
     }
 
+    /// Returns whether node `id` has found a corrupt page in its own database.
+    pub(super) fn is_corrupt(&self, id: u64) -> bool {
+        let mut own = self
+            .problems()
+            .filter(|it| it.by.id == id && it.subject() == id);
+        own.any(|it| it.problem.known_kind() == Kind::DatabaseCorrupt)
+    }
+
     /// Returns whether a member does not answer, or answers without a valid vote.
     pub(super) fn is_missing(&self, member: &MemberView) -> bool {
         if member.is_witness {

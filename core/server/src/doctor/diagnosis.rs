@@ -65,6 +65,8 @@ pub enum Condition {
     MajorityLost,
     /// No volume with usable data is left.
     AllLost,
+    /// No server with an intact database can be brought back.
+    NoneIntact,
     /// Only the data directory of a removed server is still usable.
     OnlyRemoved,
     /// The node's log shows a recent panic.
@@ -107,6 +109,7 @@ impl fmt::Display for Condition {
                 "you have checked on their own machines that all missing members are lost for good"
             }
             Self::AllLost => "no volume with usable data is left",
+            Self::NoneIntact => "no server with an intact database can be brought back",
             Self::OnlyRemoved => {
                 "no member has usable data, but a removed server has, and that is newer than your backups"
             }

@@ -109,6 +109,7 @@ fn is_symptom(census: &Census<'_>, reported: Reported<'_>) -> bool {
         Kind::Hung => by.reports(&[Kind::LongCommand]),
         Kind::StoreStalled => census.has(id, &[&[Kind::StalledDisk]]),
         Kind::Quarantined | Kind::NotDurable => true,
+        Kind::Diverged => census.is_corrupt(id),
         // The node gives no status. Whatever the other nodes report about it is more specific.
         Kind::Unknown => true,
         // Once a majority has named the diverged node, the bare differences add nothing.
@@ -208,10 +209,10 @@ fn steps(census: &Census<'_>, reported: Reported<'_>) -> Vec<Option<Step>> {
         }
         Kind::DatabaseCorrupt => {
             let repair = census.take_out(Action::ReplaceDatabase, id);
-            return vec![
-                Some(step(Action::CheckDisk).or(Condition::AllLost, restore())),
-                repair,
-            ];
+            let is_stuck = census.has(id, &[DIVERGED]) && census.other_copy(id).is_none();
+            let keep = is_stuck.then(|| step(Action::KeepState));
+            let check = step(Action::CheckDisk).or(Condition::NoneIntact, keep);
+            return vec![Some(check.or(Condition::AllLost, restore())), repair];
         }
         Kind::MemberRejectsSnapshot => {
             let transfer = census

@@ -189,6 +189,12 @@ fn a_member_is_taken_out_only_if_a_quorum_and_a_copy_remain() {
         .gives("member_silent database_corrupt: CheckDisk2; Start3 | Lost Replace3 via1");
     cluster("ssw").down(2).troubled(1, 1, corrupt_page())
         .gives("member_silent database_corrupt: CheckDisk1 | AllLost Restore1; Start2");
+    let quarantined = |case: Case, id: usize| {
+        let case = case.troubled(id, id as u64, corrupt_page()).with(id, |it| it.serves = Some(false));
+        [1, 2].into_iter().fold(case, |case, by| case.troubled(by, id as u64, ConsistencyCheck::DIVERGED))
+    };
+    quarantined(cluster("sss"), 2).gives("database_corrupt: CheckDisk2; ReplaceDatabase2 via1");
+    quarantined(quarantined(cluster("sss"), 1), 2).down(3).gives("TODO");
     cluster("sss").troubled(1, 1, STORE_MISSING).gives("store_missing: Backup1; Replace1 via2");
     cluster("ss").troubled(1, 1, STORE_MISSING).troubled(2, 2, STORE_MISSING)
         .gives("store_missing store_missing: Backup1; Backup2; MountVolume1 | AllLost Restore1; MountVolume2");

@@ -152,8 +152,12 @@ pub async fn read_value<T: DeserializeOwned>(
     from: &mut (impl AsyncRead + Unpin),
     max: usize,
 ) -> io::Result<T> {
-    let bytes = read_frame(from, max).await?;
-    postcard::from_bytes(&bytes).map_err(|_| invalid("a frame has unexpected content"))
+    Ok(decode_value(&read_frame(from, max).await?)?.0)
+}
+
+/// Returns the value at the start of a frame, and the bytes that follow it.
+pub(crate) fn decode_value<T: DeserializeOwned>(frame: &[u8]) -> io::Result<(T, &[u8])> {
+    postcard::take_from_bytes(frame).map_err(|_| invalid("a frame has unexpected content"))
 }
 
 fn invalid(what: &str) -> io::Error {

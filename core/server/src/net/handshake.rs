@@ -103,8 +103,8 @@ pub(crate) struct Details {
     pub(crate) version: Option<u32>,
     /// The sender's release of raftbare, so that a later release can refuse by number.
     pub(crate) release: String,
-    /// The encoded [types of the commands](crate::protocol::command_types). Only sent by clients.
-    pub(crate) command_types: Vec<u8>,
+    /// The encoded [types of the commands and answers](crate::protocol::client_types). Only sent by clients.
+    pub(crate) write_types: Vec<u8>,
     /// With [`Survey::Empty`]: whether `init` may bootstrap a cluster with this node, because no existing cluster claims it.
     pub(crate) accepts_init: bool,
 }
@@ -118,7 +118,7 @@ impl Default for Details {
             survey: None,
             version: None,
             release: env!("CARGO_PKG_VERSION").to_owned(),
-            command_types: Vec::new(),
+            write_types: Vec::new(),
             accepts_init: false,
         }
     }

@@ -60,6 +60,7 @@ impl<M: StateMachine + Send> Node<M> {
                 self.bootstrap.on_claim(node, member)?;
             }
             Input::Export(export) => self.exports.push(export),
+            Input::ExportResults(to) => self.backend.export_results(&self.engine, to),
             Input::SnapshotEncoded(encoded) => self.save(*encoded)?,
             Input::Checksum(checksum, time) => {
                 self.record_checksum_time(time);
@@ -88,7 +89,7 @@ impl<M: StateMachine + Send> Node<M> {
                 engine: &mut self.engine,
                 now_ms,
                 busy: self.work.turns,
-                store_times: self.disk.times(),
+                disk: &self.disk,
             }),
             Input::ShutDown => self.begin_shutdown(now_ms),
             Input::Abort => return Err(Stop::shut_down()),

@@ -22,7 +22,7 @@ use crate::net::listen::{Settings, listen, unless_protected};
 use crate::net::peers::Peers;
 use crate::net::tls::Tls;
 use crate::node::shared_runtime::SharedRuntime;
-use crate::protocol::command_types::ClientCheck;
+use crate::protocol::client_types::ClientCheck;
 use crate::rpc::connection::{ClientRules, Connections};
 #[cfg(feature = "http")]
 use crate::rpc::json_api::JsonApi;
@@ -118,7 +118,8 @@ impl Network {
         let thread = thread::Builder::new().name(format!("raft-net-{}", config.id));
         let client_rules = ClientRules {
             check: ClientCheck::new(
-                (machine.command_types)(),
+                (machine.write_types)(),
+                (machine.query_types)(),
                 config.accepted_command_order.clone(),
             ),
             readers: ReadSharing::new(config.read_share),

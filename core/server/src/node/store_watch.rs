@@ -1,5 +1,7 @@
-//! [`StoreWatch`]: notices that the store of a running node was deleted or moved. Writes to its open files still succeed.
+//! [`StoreWatch`]: notices that the store of a running node, its log or its snapshot was deleted or moved.
+//! Writes to its open files still succeed.
 
+use std::io::ErrorKind;
 use std::path::{self, Path};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -12,6 +14,7 @@ use tokio::time::sleep;
 
 use crate::Problem;
 use crate::cluster::problem_table::STORE_MISSING;
+use crate::storage::log::LogStore;
 use crate::util::tasks::{job, task};
 
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -26,12 +29,23 @@ impl StoreWatch {
         let is_missing = Arc::new(AtomicBool::new(false));
         if let Some(path) = path::absolute(store_dir).ok().filter(|it| it.is_dir()) {
             let flag = is_missing.clone();
-            let check = move || flag.store(matches!(path.try_exists(), Ok(false)), Relaxed);
             runtime.spawn(task(async move {
+                let mut most_parts = 0;
                 loop {
-                    sleep(INTERVAL).await;
+                    let path = path.clone();
                     // A disk that hangs must not block the connections.
-                    let _ = spawn_blocking(job(check.clone())).await;
+                    match spawn_blocking(job(move || LogStore::parts(&path))).await {
+                        Ok(Ok(parts)) => {
+                            most_parts = most_parts.max(parts);
+                            flag.store(parts < most_parts, Relaxed);
+                        }
+                        Ok(Err(error)) if error.kind() == ErrorKind::NotFound => {
+                            flag.store(true, Relaxed);
+                        }
+                        // Other errors, such as a lack of file descriptors, say nothing about the store.
+                        _ => {}
+                    }
+                    sleep(INTERVAL).await;
                 }
             }));
         }

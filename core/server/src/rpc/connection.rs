@@ -21,7 +21,7 @@ use crate::inbox::batcher::Batcher;
 use crate::inbox::{Call, Callback, InboxSender, Input, Purpose, export};
 use crate::machine_type::MachineType;
 use crate::net::accept::{ClientLimit, ConnectionPermit};
-use crate::net::frames::{read_frame, read_value, write_frame, write_long, write_value};
+use crate::net::frames::{decode_value, read_frame, write_frame, write_long, write_value};
 use crate::net::handshake::refusal_log::RefusalLog;
 use crate::net::handshake::survey::Survey;
 use crate::net::handshake::verify_peer::Identity;
@@ -33,7 +33,7 @@ use crate::net::peers::Peers;
 use crate::net::progress::ProgressReader;
 use crate::net::stream::Stream;
 use crate::net::tls::Tls;
-use crate::protocol::command_types::ClientCheck;
+use crate::protocol::client_types::ClientCheck;
 use crate::protocol::format::Format;
 use crate::protocol::{Members, Request, Response, WATCH_KEEPALIVE, WATCH_TIMEOUT};
 use crate::rpc::drain::Drain;
@@ -49,8 +49,17 @@ mod replacement;
 /// A connection is closed after this long without a frame. A live peer reconnects.
 pub(crate) const IDLE: Duration = Duration::from_secs(60);
 
-/// Serves an admin connection, given the member that has opened it, if any.
-struct ServeAdmin(Box<dyn Fn(Stream, Option<PeerInfo>) -> Task + Send + Sync>);
+/// Serves an admin connection, given who has opened it.
+struct ServeAdmin(Box<dyn Fn(Stream, AdminCaller) -> Task + Send + Sync>);
+
+/// Who has opened an admin connection to the node's port.
+pub(crate) enum AdminCaller {
+    Member(PeerInfo),
+    /// A tool. If its certificate is limited to clients, it may only read.
+    Tool {
+        is_client: bool,
+    },
+}
 
 impl fmt::Debug for ServeAdmin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -134,7 +143,7 @@ impl Connections {
 
     pub(crate) fn set_admin(
         &self,
-        serve: impl Fn(Stream, Option<PeerInfo>) -> Task + Send + Sync + 'static,
+        serve: impl Fn(Stream, AdminCaller) -> Task + Send + Sync + 'static,
     ) {
         let _ = self.admin.set(ServeAdmin(Box::new(serve)));
     }
@@ -212,8 +221,14 @@ impl Connections {
             (Ok(_), Hello::Join(peer)) => self.add(stream, peer, listed).await,
             (Ok(_), Hello::Client) => self.serve_requests(stream).await,
             (Ok(_), Hello::Admin(member)) => {
+                let caller = match member {
+                    Some(member) => AdminCaller::Member(member),
+                    None => AdminCaller::Tool {
+                        is_client: is_client_only(&stream, self.tls.as_ref()).await?,
+                    },
+                };
                 if let Some(ServeAdmin(serve)) = self.admin.get() {
-                    serve(Box::new(stream), member).await;
+                    serve(Box::new(stream), caller).await;
                 }
                 Ok(())
             }
@@ -271,7 +286,7 @@ impl Connections {
             Hello::Node { peer, .. } | Hello::Join(peer) | Hello::Admin(Some(peer)) => {
                 self.identity.check(peer)?;
             }
-            Hello::Client => self.client_check.check(&details.command_types)?,
+            Hello::Client => self.client_check.check_writes(&details.write_types)?,
             Hello::Reserved | Hello::Witness | Hello::Admin(None) => {}
         }
         Ok(own)
@@ -349,14 +364,23 @@ impl Connections {
     /// Serves the requests of a client, one at a time.
     async fn serve_requests(&self, mut stream: BufReader<Stream>) -> io::Result<()> {
         let (mut sent, max) = (None, self.max_frame);
+        let mut query_refusal = None;
         loop {
-            let request = timeout(IDLE, read_value(&mut stream, max)).await??;
+            let frame = timeout(IDLE, read_frame(&mut stream, max)).await??;
+            let (request, query_types) = decode_value(&frame)?;
+            if !query_types.is_empty() {
+                query_refusal = self.client_check.check_queries(query_types).err();
+            }
+            drop(frame);
             if let Request::Transfer { wants_log } = request {
                 let state = export(&self.inbox, Purpose::Peer { wants_log }).await;
                 return state_transfer::send(&mut stream, state.ok_or(io::ErrorKind::BrokenPipe)??)
                     .await;
             }
             let response = match request {
+                Request::Query { .. } if let Some(reason) = &query_refusal => {
+                    Response::Invalid(reason.clone())
+                }
                 _ if request.is_watch() => self.long_poll(&mut stream, request).await?,
                 Request::Read { .. } | Request::Query { .. } => {
                     let read = pin!(self.handle_request(request, Format::Postcard));

@@ -8,12 +8,13 @@
 //! | … | in format 2, the name of the service |
 //! | 4 | the CRC-32 of all preceding bytes, little-endian |
 
-use std::io::{self, Write as _};
+use std::fs::{self, File};
+use std::io::{self, Read as _, Write as _};
 use std::path::Path;
 
 use raftbare::{LogIndex, LogPosition, Term};
 use raftbare_service::engine::version_in_snapshot;
-use tracing::info;
+use tracing::{info, warn};
 
 use crate::storage::atomic_file::replace_with;
 use crate::storage::spool::Spool;
@@ -36,6 +37,25 @@ pub(crate) fn write(path: &Path, end: LogPosition, state: &Spool, service: &str)
         file.write_all(&trailer)
     })?;
     info!(file = %path.display(), position = %end, needs_version, "wrote a backup");
+    Ok(())
+}
+
+/// Returns the log index in the header of a backup, or `None` for any other file.
+pub(crate) fn index_of(path: &Path) -> Option<u64> {
+    let mut header = [0; MAGIC.len() + 1 + 8];
+    File::open(path).ok()?.read_exact(&mut header).ok()?;
+    let index = header.strip_prefix(MAGIC)?.last_chunk()?;
+    Some(u64::from_le_bytes(*index))
+}
+
+/// Gives the backup with this log index the second name `PATH.index-INDEX`, so that it outlives its replacement.
+pub(crate) fn keep(path: &Path, index: u64) -> io::Result<()> {
+    let kept = path.with_added_extension(format!("index-{index}"));
+    // Not every file system has hard links.
+    if !kept.try_exists()? && fs::hard_link(path, &kept).is_err() {
+        replace_with(&kept, |to| io::copy(&mut File::open(path)?, to).map(drop))?;
+    }
+    warn!(file = %kept.display(), "keeping the earlier backup, because it is further ahead than this cluster");
     Ok(())
 }
 

@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use tracing::warn;
 
 use crate::storage::atomic_file::replace;
+use crate::util::shapes::changes::moved_variant;
 use crate::util::text::fold;
 use crate::{Stop, StopKind};
 
@@ -53,7 +54,7 @@ impl CommandOrder {
                     "this binary would misread the log in {}, because the variant `{name}` of its command has moved. The log has \
                      the order {stored}, and this binary has {self}. Nothing was changed. Restore the old order, and append new \
                      variants at the end. Do not start this binary with an empty data directory: it would misread the log of its \
-                     peers. Only if each old position has kept its meaning, as after renaming `Add` to `AddV1` and appending a \
+                     peers. Only if each old position has kept its meaning, as after renaming `Add` to `OldAdd` and appending a \
                      new `Add`, set `accept_command_order` to {self}",
                     store.display()
                 );
@@ -69,16 +70,8 @@ impl CommandOrder {
     }
 
     /// Returns the name of the first variant that `new` has only at another index.
-    pub(crate) fn moved_in(&self, new: &Self) -> Option<&String> {
-        self.variants.iter().enumerate().find_map(|(index, names)| {
-            let shared = |others: &Vec<String>| {
-                names
-                    .iter()
-                    .find(|name| others.iter().any(|other| fold(other) == fold(name)))
-            };
-            let has_stayed = new.variants.get(index).and_then(shared).is_some();
-            new.variants.iter().find_map(shared).filter(|_| !has_stayed)
-        })
+    pub(crate) fn moved_in<'a>(&'a self, new: &'a Self) -> Option<&'a String> {
+        moved_variant(&self.variants, &new.variants)
     }
 }
 
@@ -147,6 +140,7 @@ mod tests {
             "A/X,B A,B,X",
             "A,B,C A,B A,B,D",
             "A,B  A,B",
+            "A,B AV1,B,A A,B A,B AV1,B,A AV1,B,AV2,A",
         ] {
             assert!(admits(orders), "{orders}");
         }
@@ -158,6 +152,9 @@ mod tests {
             "A,SetB a,x,set_b",
             "A,B,C A,B A,B,X,C",
             "A,B  B,A",
+            "A,B AV2,A,B",
+            "A,AV2 AV2,A",
+            "AV1,AV2 AV2,AV1",
         ] {
             assert!(!admits(orders), "{orders}");
         }

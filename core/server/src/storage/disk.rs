@@ -10,6 +10,7 @@ use std::time::Instant;
 use raftbare::NodeId;
 use raftbare::replica::{Batch, ChunkToSend, NewSnapshot, Snapshot};
 use raftbare_service::driver::Done;
+use tokio::sync::oneshot;
 use tracing::info;
 
 pub(crate) use super::log::Payload;
@@ -67,6 +68,8 @@ pub(crate) enum Task {
     Load(Snapshot, Spool, Sender<Spool>),
     /// Notes in this store whether the state is an unconfirmed copy.
     MarkCopied(PathBuf, bool),
+    /// Runs [`Store::purge`], and then notifies the channel.
+    Purge(oneshot::Sender<()>),
 }
 
 /// The handle of the disk thread, which runs tasks in order. Dropping the handle waits for the queued tasks and closes the
@@ -225,6 +228,11 @@ impl Worker {
             }
             Task::MarkCopied(store, is_copied) => {
                 markers::set_copied(&store, is_copied);
+                None
+            }
+            Task::Purge(done) => {
+                self.store.purge()?;
+                let _ = done.send(());
                 None
             }
         })

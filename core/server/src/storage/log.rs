@@ -92,6 +92,12 @@ pub trait Store: fmt::Debug + Send {
 
     /// Does one step of garbage collection. Returns whether more steps may be needed.
     fn clean(&mut self) -> Result<bool, StoreError>;
+
+    /// Continues the log in a new file, and deletes each file that the snapshot has replaced. So the entries up to now are
+    /// gone from the store once a snapshot covers them, and this has been called again.
+    fn purge(&mut self) -> Result<(), StoreError> {
+        Ok(())
+    }
 }
 
 /// An open snapshot, which stays readable after a newer snapshot has replaced it.

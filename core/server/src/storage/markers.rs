@@ -95,13 +95,16 @@ pub(crate) fn check_kind(store: &Path, needs_database: bool, is_empty: bool) -> 
 
 /// Refuses the store of another service. A store without a name is given `name`.
 pub(crate) fn claim(store: &Path, name: &str) -> Result<(), Stop> {
-    let path = store.join(SERVICE);
-    let cannot = |error| {
-        Stop::of_file(error)
-            .map_text(|cause| format!("cannot use the file {}: {cause}", path.display()))
-    };
-    match fs::read_to_string(&path) {
-        Ok(found) if found == name => Ok(()),
+    match check_service(store, name)? {
+        true => Ok(()),
+        false => write(store, name).map_err(|error| cannot_use_service(store, error)),
+    }
+}
+
+/// Refuses the store of another service. Returns whether the store has a name.
+pub(crate) fn check_service(store: &Path, name: &str) -> Result<bool, Stop> {
+    match fs::read_to_string(store.join(SERVICE)) {
+        Ok(found) if found == name => Ok(true),
         Ok(found) => Err(Stop::store(
             StopKind::WrongData,
             format!(
@@ -111,9 +114,14 @@ pub(crate) fn claim(store: &Path, name: &str) -> Result<(), Stop> {
                 store.display()
             ),
         )),
-        Err(error) if error.kind() == ErrorKind::NotFound => write(store, name).map_err(cannot),
-        Err(error) => Err(cannot(error)),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
+        Err(error) => Err(cannot_use_service(store, error)),
     }
+}
+
+fn cannot_use_service(store: &Path, error: io::Error) -> Stop {
+    let path = store.join(SERVICE);
+    Stop::of_file(error).map_text(|it| format!("cannot use the file {}: {it}", path.display()))
 }
 
 /// Returns the name of the service that owns a store. It is empty if the service has none.

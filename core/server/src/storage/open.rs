@@ -61,6 +61,16 @@ pub(crate) fn open(id: u64, dir: &Path) -> Opened {
     opened.map_err(|error| unusable(&path, error))
 }
 
+/// Reads the store in this data directory, as [`LogStore::inspect`] does.
+#[cfg(feature = "ctl")]
+pub(crate) fn inspect(dir: &Path) -> Result<(NodeId, (LogStore, Stored<Payload>)), Stop> {
+    let path = dir.join(STORE);
+    LogStore::inspect(&path, FORMAT).map_err(|error| {
+        let stop = error.into_stop();
+        stop.map_text(|it| format!("the store {} cannot be read: {it}", path.display()))
+    })
+}
+
 pub(super) fn create_data_dir(dir: &Path) -> Result<(), Stop> {
     data_dir::create(dir).map_err(|error| {
         let dir = dir.display();

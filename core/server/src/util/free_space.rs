@@ -4,7 +4,6 @@ use std::fs;
 use std::path::Path;
 
 /// Returns the bytes that this process can still write to the file system of `path`.
-#[cfg(feature = "sqlite")]
 pub(crate) fn disk(path: &Path) -> u64 {
     // A file system without a limit reports no size, and no free space.
     let space = fs4::statvfs(path).ok().filter(|it| it.total_space() > 0);
@@ -12,7 +11,6 @@ pub(crate) fn disk(path: &Path) -> u64 {
 }
 
 /// Fails unless `bytes` more fit on the file system of `path`. The error has the missing space.
-#[cfg(feature = "sqlite")]
 pub(crate) fn check_disk(path: &Path, bytes: u64) -> std::io::Result<()> {
     /// A node can use the same disk, and stops if a write of its log fails.
     const RESERVE: u64 = 4 << 20;

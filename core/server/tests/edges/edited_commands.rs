@@ -187,6 +187,8 @@ async fn a_new_field_in_a_command_is_not_blamed_on_an_old_binary() {
     let mut cluster = Cluster::<Counter<First>>::running(3).await;
     cluster[1].write(First::Add).await.unwrap();
     cluster.stop(1).await;
+    // As on a new node. With its record, the node would refuse this binary.
+    fs::remove_file(cluster.path(1).join("store/replay-check-1")).unwrap();
     let node = cluster.builder_for::<Counter<WithField>>(1);
     let node = node.start().await.unwrap();
     let is_halted = || format!("{:?}", node.status().problems).contains("CommandUnreadable");

@@ -9,11 +9,9 @@ use raftbare_server::{Context, Service, StateMachine, Stop, restore};
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
-use self::replay::replay;
 use self::shop::*;
 use crate::edited_commands::files;
 
-mod replay;
 mod shop;
 
 /// The data of the first edition.
@@ -30,10 +28,21 @@ async fn deploy() -> Deployed {
     let dir = TempDir::new().unwrap();
     let log = dir.path().join("log");
     let restored = dir.path().join("restored");
-    let outcome = replay::<first::Shop>(&log, commands()).await.unwrap_err();
-    assert!(outcome.to_string().starts_with("recorded"), "{outcome}");
+    let builder = Service::<first::Shop>::builder(1, &log).timeout(TIMEOUT);
+    let node = builder.start().await.unwrap();
+    for command in commands() {
+        node.write(command).await.unwrap();
+    }
+    node.backup(log.join("backup")).await.unwrap();
+    // The watch waits for the read copy, so the shutdown has little left to do.
+    let state = node
+        .watch(|shop| format!("{shop:?}"))
+        .next()
+        .await
+        .unwrap()
+        .clone();
+    node.shutdown().await.unwrap();
     restore(log.join("backup"), 1, &restored).unwrap();
-    let state = fs::read_to_string(log.join("state.txt")).unwrap();
     Deployed {
         log,
         restored,
@@ -105,6 +114,9 @@ async fn the_state_is_checked_only_against_a_snapshot_that_no_upgrade_converts()
         state,
         ..
     } = &deploy().await;
+    // Without a snapshot, only the replay check notices that this binary would misread the backups.
+    assert_refused::<swapped_totals::Shop>(log, "", &["another state"]).await;
+    fs::remove_file(log.join("store/replay-check-1")).unwrap();
     let swapped = run::<swapped_totals::Shop>(log, "").await.unwrap();
     assert!(swapped.contains("payments: 1, commands: 5"), "{swapped}");
 
@@ -199,30 +211,8 @@ async fn the_override_must_name_each_change() {
 }
 
 #[tokio::test]
-async fn the_replay_test_of_the_guide_passes_harmless_edits() {
-    let guide = fs::read_to_string("../../docs/guides/upgrades.md").unwrap();
-    assert!(guide.contains(&include_str!("edited_types/replay.rs").replace("pub(crate) ", "")));
-    replay_with::<harmless::Shop>().await;
-}
-
-async fn replay_with<M: StateMachine + Debug + Send>() {
-    replay::<M>(&deploy().await.log, Vec::new()).await.unwrap();
-}
-
-#[tokio::test]
-#[should_panic(expected = "another state from the stored commands")]
-async fn the_replay_test_catches_a_fix_in_apply() {
-    replay_with::<fixed_apply::Shop>().await;
-}
-
-#[tokio::test]
-#[should_panic(expected = "another state from the stored commands")]
-async fn the_replay_test_catches_a_replaced_command() {
-    replay_with::<replaced_command::Shop>().await;
-}
-
-#[tokio::test]
-#[should_panic(expected = "the state from the snapshot")]
-async fn the_replay_test_catches_a_replaced_field() {
-    replay_with::<replaced_field::Shop>().await;
+async fn edits_that_keep_the_types_are_left_to_the_replay_check() {
+    let Deployed { log, .. } = &deploy().await;
+    assert_refused::<fixed_apply::Shop>(log, "", &["another state"]).await;
+    assert_refused::<replaced_command::Shop>(log, "", &["another state"]).await;
 }

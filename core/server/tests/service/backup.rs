@@ -245,3 +245,24 @@ async fn one_of_three_nodes_is_recovered_as_a_single_node_cluster() {
     cluster.start(2).await;
     cluster[2].write(0).await.unwrap();
 }
+
+#[tokio::test]
+async fn a_backup_that_is_further_ahead_is_kept() {
+    let cluster = Cluster::running(1).await;
+    for number in 0..10 {
+        cluster[1].write(number).await.unwrap();
+    }
+    let nightly = cluster.path("nightly");
+    cluster[1].backup(&nightly).await.unwrap();
+    let kept = cluster.path(format!("nightly.index-{}", cluster[1].status().applied));
+    cluster[1].backup(&nightly).await.unwrap();
+    assert!(!kept.exists());
+
+    let full = fs::read(&nightly).unwrap();
+    let empty = node_in(&cluster, "a wrong directory")
+        .start()
+        .await
+        .unwrap();
+    empty.backup(&nightly).await.unwrap();
+    assert!(fs::read(kept).unwrap() == full && fs::read(nightly).unwrap() != full);
+}

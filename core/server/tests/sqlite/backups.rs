@@ -175,3 +175,27 @@ async fn a_backup_has_the_statistics_of_analyze_without_its_samples() {
         assert_eq!(text(&backup, "SELECT stat FROM sqlite_stat1"), "2 1");
     }
 }
+
+#[tokio::test]
+async fn a_backup_that_is_further_ahead_is_kept() {
+    let (cluster, [node]) = running().await;
+    insert_and_delete(&node).await;
+    let backups = cluster.path("backups");
+    fs::create_dir(&backups).unwrap();
+    let (nightly, count) = (backups.join("nightly"), || {
+        backups.read_dir().unwrap().count()
+    });
+    fs::write(&nightly, "").unwrap();
+    for _ in 0..2 {
+        node.backup(&nightly).await.unwrap();
+    }
+    assert_eq!(count(), 1);
+    let index = node.status().applied;
+
+    let (_elsewhere, [empty]) = running().await;
+    for _ in 0..2 {
+        empty.backup(&nightly).await.unwrap();
+    }
+    assert_eq!(count(), 2);
+    assert_has_only_live_rows(&backups.join(format!("nightly.index-{index}")));
+}

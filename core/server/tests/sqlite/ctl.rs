@@ -10,9 +10,9 @@ use raftbare_server::ctl::Command;
 use crate::cluster::Cluster;
 
 #[derive(Parser)]
-struct Cli {
+pub(crate) struct Cli {
     #[command(subcommand)]
-    command: Command,
+    pub(crate) command: Command,
 }
 
 /// Starts a subcommand at node `id`.

@@ -35,6 +35,9 @@ fn zero_root(path: &Path, name: &str) {
 async fn with_lagging_member(damaged: &[u64]) -> (Cluster, [Node; 3]) {
     let (cluster, [one, two, three]) = running().await;
     one.write(add("milk")).await.unwrap();
+    // The nodes must not find the damage themselves, and wait a second for each MiB before they look.
+    let grow = script(&["UPDATE items SET data = zeroblob(30000000)"]);
+    one.write(grow).await.unwrap();
     assert_eq!(names(&three).await, "milk");
     three.shutdown().await.unwrap();
     one.write(add("tea")).await.unwrap();
@@ -125,6 +128,26 @@ async fn a_corrupt_page_that_nothing_reads_is_reported() {
     let status = serde_json::to_string(&node.status()).unwrap();
     assert_eq!(status.matches("database_corrupt").count(), 1, "{status}");
     assert_eq!(node.query(STAMPS.into()).await.unwrap(), "0");
+}
+
+#[tokio::test]
+async fn a_node_with_a_corrupt_page_is_quarantined_while_another_node_is_intact() {
+    let (cluster, [one, two]) = running().await;
+    one.shutdown().await.unwrap();
+    damage(&database(&cluster, 1));
+    let one: Node = start(&cluster, 1).await;
+    until("node 1 is quarantined", || has_problem(&one, "quarantined")).await;
+    assert!(one.query(STAMPS.into()).await.is_err());
+    assert_eq!(two.query(STAMPS.into()).await.unwrap(), "0");
+
+    two.shutdown().await.unwrap();
+    damage(&database(&cluster, 2));
+    let two: Node = start(&cluster, 2).await;
+    until("node 2 knows", || blames(&two, 2, "database_corrupt")).await;
+    until("both serve", || {
+        !has_problem(&one, "quarantined") && !has_problem(&two, "quarantined")
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -219,18 +242,135 @@ async fn a_stale_full_text_index_does_not_count_as_damage() {
     restore(cluster.path("backup"), 1, cluster.path("new")).unwrap();
 }
 
-#[tokio::test]
-async fn a_changed_byte_in_an_index_is_reported() {
-    let (cluster, [node]) = running().await;
-    node.write(add("marmalade")).await.unwrap();
-    node.shutdown().await.unwrap();
-    let mut bytes = fs::read(database(&cluster, 1)).unwrap();
+/// Changes the name `marmalade` in its index, which `quick_check` misses. The node must be stopped.
+fn damage_index(cluster: &Cluster, id: u64) {
+    let mut bytes = fs::read(database(cluster, id)).unwrap();
     let in_index = bytes.windows(9).rposition(|it| it == b"marmalade").unwrap();
     bytes[in_index] = b'M';
-    fs::write(database(&cluster, 1), bytes).unwrap();
-    let node: Node = start(&cluster, 1).await;
+    fs::write(database(cluster, id), bytes).unwrap();
+}
+
+/// Restarts a node with a damaged index.
+async fn with_damaged_index(cluster: &Cluster, node: Node) -> Node {
+    let id = node.status().id;
+    assert!(names(&node).await.contains("marmalade"));
+    node.shutdown().await.unwrap();
+    damage_index(cluster, id);
+    start(cluster, id).await
+}
+
+const IN_INDEX: &str = "SELECT count(*) FROM items WHERE name = 'marmalade'";
+
+async fn until_intact(node: &Node) {
+    let finds = async || {
+        node.query(IN_INDEX.into())
+            .await
+            .ok()
+            .filter(|it| it == "1")
+    };
+    until_some("the node finds the row", finds).await;
+}
+
+#[tokio::test]
+async fn a_single_server_with_a_damaged_index_serves_but_replaces_no_backup() {
+    let (cluster, [node]) = running().await;
+    node.write(add("marmalade")).await.unwrap();
+    let nightly = cluster.path("nightly");
+    node.backup(&nightly).await.unwrap();
+    let good = fs::read(&nightly).unwrap();
+    let node = with_damaged_index(&cluster, node).await;
     until("the table is named", || {
         reports(&node, "corrupt page in the table \"items\"")
     })
     .await;
+    assert_eq!(node.write(add("tea")).await, Ok(2));
+    let refusal = node.backup(&nightly).await.unwrap_err();
+    assert!(refusal.to_string().contains("corrupt page"), "{refusal}");
+    #[cfg(unix)]
+    {
+        let words = ["backup", nightly.to_str().unwrap(), "--replace"];
+        let mut tool = crate::ctl::start(&cluster, 1, &words);
+        assert!(!crate::ctl::succeeds(&mut tool).await && tool.log().contains("corrupt page"));
+    }
+    assert!(fs::read(&nightly).unwrap() == good);
+    node.backup(cluster.path("another")).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_node_with_a_damaged_index_neither_answers_nor_leads_nor_donates() {
+    let (cluster, [one, two, three]) = running().await;
+    one.write(add("marmalade")).await.unwrap();
+    compact(&cluster, &one, &[1, 2, 3]).await;
+    let one = with_damaged_index(&cluster, one).await;
+    until("node 1 is quarantined", || has_problem(&one, "quarantined")).await;
+    until("node 2 knows", || blames(&two, 1, "diverged")).await;
+    let _ = timeout(Duration::from_secs(2), two.transfer_leadership(1)).await;
+
+    three.shutdown().await.unwrap();
+    fs::remove_file(database(&cluster, 3)).unwrap();
+    let three: Node = start(&cluster, 3).await;
+    assert_eq!(three.query(IN_INDEX.into()).await.unwrap(), "1");
+    assert!(two.write(add("marmalade")).await.is_err());
+    assert!(one.query(IN_INDEX.into()).await.is_err());
+    assert!(!has_problem(&two, "quarantined"));
+
+    until_some("the resync works", async || two.resync(1).await.ok()).await;
+    until_intact(&one).await;
+}
+
+#[tokio::test]
+async fn a_restart_does_not_end_the_quarantine_but_a_copy_does() {
+    let (cluster, [one, two, _three]) = running().await;
+    one.write(add("marmalade")).await.unwrap();
+    compact(&cluster, &one, &[1]).await;
+    // The first round of an unsuspected file of this size begins after five seconds.
+    let grow = script(&["INSERT INTO stamps VALUES (zeroblob(4200000), '')"]);
+    one.write(grow).await.unwrap();
+    let one = with_damaged_index(&cluster, one).await;
+    until("node 1 is quarantined", || has_problem(&one, "quarantined")).await;
+    one.shutdown().await.unwrap();
+
+    let one: Node = start(&cluster, 1).await;
+    let index = two.status().applied;
+    let has_equal_checksum = async || {
+        two.write(Vec::new()).await.unwrap();
+        assert!(one.query(IN_INDEX.into()).await.is_err());
+        (one.status().members[1].equal_at > index).then_some(())
+    };
+    until_some("the checksums are equal", has_equal_checksum).await;
+    assert!(one.query(IN_INDEX.into()).await.is_err());
+
+    one.shutdown().await.unwrap();
+    fs::remove_file(database(&cluster, 1)).unwrap();
+    until_intact(&start(&cluster, 1).await).await;
+}
+
+#[cfg(unix)]
+#[tokio::test]
+async fn the_doctor_has_a_way_on_if_the_last_intact_node_is_lost() {
+    let (cluster, [one, two, three]) = running().await;
+    one.write(add("marmalade")).await.unwrap();
+    let one = with_damaged_index(&cluster, one).await;
+    let two = with_damaged_index(&cluster, two).await;
+    for node in [&one, &two] {
+        until("the node is quarantined", || {
+            has_problem(node, "quarantined")
+        })
+        .await;
+    }
+    three.shutdown().await.unwrap();
+    let names_the_step = async || {
+        let mut doctor = crate::ctl::start(&cluster, 1, &["doctor"]);
+        crate::ctl::succeeds(&mut doctor).await;
+        let output = String::from_iter(std::iter::from_fn(|| doctor.next_line()));
+        output.contains("resync 1 --from 1").then_some(output)
+    };
+    let output = until_some("the doctor names the command", names_the_step).await;
+    assert!(
+        output.contains("corrupt page") && !output.contains("diverged from"),
+        "{output}"
+    );
+    let keeps = async || one.resync_from(1, 1).await.ok();
+    until_some("node 1 keeps its state", keeps).await;
+    until_some("node 1 serves", async || one.write(add("tea")).await.ok()).await;
 }

@@ -1,6 +1,8 @@
 //! Services whose state is a SQLite file.
 
 mod backups;
+#[cfg(unix)]
+mod check_upgrade;
 mod checkpoints;
 mod cluster;
 mod commands;

@@ -132,3 +132,20 @@ async fn the_wal_is_reused_while_commands_and_reads_go_on() {
     tokio::join!(write(1_000_000), write(1_000_001));
     assert_eq!(node.write(add("small")).await, Ok(2));
 }
+
+#[tokio::test]
+async fn a_pragma_does_not_outlive_its_read() {
+    let (_cluster, [node]) = running().await;
+    node.write(add("milk")).await.unwrap();
+    let count = |first: &'static str| {
+        node.read(move |db| {
+            db.execute_batch(first)?;
+            let sql = "SELECT count(*) FROM items, pragma_table_info('alarms') WHERE items.name LIKE 'MILK'";
+            db.query_one(sql, [], |row| row.get::<_, u64>(0))
+        })
+    };
+    assert_eq!(count("PRAGMA case_sensitive_like = ON").await, Ok(Ok(0)));
+    for _ in 0..20 {
+        assert_eq!(count("").await, Ok(Ok(1)));
+    }
+}

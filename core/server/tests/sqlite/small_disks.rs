@@ -243,3 +243,39 @@ async fn overlapping_reports_do_not_fill_the_disk() {
     let node = start(&cluster, 1).await;
     overlap_until_restart(&cluster, node, Duration::from_secs(2)).await;
 }
+
+#[tokio::test]
+async fn a_state_in_memory_is_not_left_on_a_disk_that_it_would_fill() {
+    #[derive(Default, serde::Serialize, serde::Deserialize)]
+    struct Text<const EDITION: u8>(String);
+
+    impl<const EDITION: u8> raftbare_server::StateMachine for Text<EDITION> {
+        type Command = usize;
+        type Answer = ();
+
+        fn apply(&mut self, len: usize, _: &raftbare_server::Context) {
+            self.0 = "x".repeat(len);
+        }
+    }
+
+    if !is_in_namespace("a_state_in_memory_is_not_left_on_a_disk_that_it_would_fill") {
+        return;
+    }
+    let cluster = Cluster::new(1);
+    let disk = SmallDisk::new(&cluster, 1, 20);
+    let left = disk.0.join("store/replay-check-1.state");
+    let run = async || {
+        let node = cluster.builder_for::<Text<0>>(1).start().await.unwrap();
+        node.write(1_000_000).await.unwrap();
+        node.watch(|_| ()).next().await.unwrap();
+        node
+    };
+    run().await.shutdown().await.unwrap();
+    assert!(left.exists());
+    let node = run().await;
+    disk.leave_free(1_100_000);
+    node.shutdown().await.unwrap();
+    assert!(!left.exists());
+    let node = cluster.builder_for::<Text<1>>(1).start().await.unwrap();
+    assert_eq!(node.read(|text| text.0.len()).await, Ok(1_000_000));
+}

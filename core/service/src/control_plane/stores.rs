@@ -8,8 +8,6 @@ use alloc::collections::BTreeSet;
 use raftbare::NodeId;
 use raftbare::replica::{Payload, Replica};
 
-use crate::engine::{Admission, Proposal, Rejection};
-
 /// The servers whose last report says that they lack their stores, including this node.
 ///
 /// A report does not expire here, because a server that falls silent has not regained its store. Witnesses send
@@ -53,19 +51,9 @@ impl Stores {
     }
 }
 
-/// Whether a committed command would be on a disk. This is the admission control of a server.
+/// Whether a committed command would be on a disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Durability {
     Durable,
     Lost,
-}
-
-impl<M, P> Admission<M, P> for Durability {
-    fn judge(&mut self, _: &Proposal<'_, M, P>) -> Result<(), Rejection> {
-        Ok(())
-    }
-
-    fn is_open(&self) -> bool {
-        *self == Self::Durable
-    }
 }

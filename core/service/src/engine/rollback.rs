@@ -10,7 +10,7 @@ use raftbare::replica::{Payload, Problem, Trouble};
 
 use super::Engine;
 use super::reports::Flags;
-use crate::driver::Schedule;
+use crate::driver::{ReplicatedState as _, Schedule};
 use crate::raw::RawMachine;
 
 /// From this share of the log's limit on, in percent, the node warns, or takes a snapshot in the old format.
@@ -129,8 +129,13 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
         }
     }
 
+    /// Returns whether the old binary could read this node's stored snapshot, but not a new one. Such a snapshot is postponed.
+    pub fn snapshot_closes_rollback_window(&self) -> bool {
+        self.replicated().is_ahead() && self.postpones_snapshots()
+    }
+
     /// Returns whether this node postpones snapshots, if its version is not finalized.
-    pub(crate) fn postpones_snapshots(&self) -> bool {
+    fn postpones_snapshots(&self) -> bool {
         self.migrations().is_none()
             && self.downgrade() != Some(Downgrade::Works)
             && self.snapshot_version() < self.own_version()

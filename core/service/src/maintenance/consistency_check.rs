@@ -22,6 +22,9 @@
 //! does a node ever count as diverged if its checksums are [unstable](ConsistencyCheck::set_unstable), which means that equal
 //! states give different checksums.
 //!
+//! A server whose storage is [damaged](ConsistencyCheck::set_intact) also counts as diverged once a trusted server has announced
+//! that it is intact, and until all of them have announced damage too. So a cause that all servers share stops none of them.
+//!
 //! # What happens to a diverged node
 //!
 //! - It keeps its vote and its log, continues to apply commands, and serves stale reads and backups.
@@ -104,6 +107,8 @@ pub struct ConsistencyCheck {
     is_donor_named: bool,
     /// See [`use_digests`](Self::use_digests).
     uses_digests: bool,
+    /// Whether an operator has chosen this node's state despite its damage.
+    keeps_damage: bool,
 }
 
 /// A checksum of this node's state, with its digest if the runtime [uses digests](ConsistencyCheck::use_digests).
@@ -133,6 +138,8 @@ struct Server {
     verdict: Verdict,
     /// Whether the state is an unconfirmed copy.
     is_copy: bool,
+    /// What the server's own check of its storage has found, if anything.
+    is_intact: Option<bool>,
 }
 
 /// Measures the time since the last applied entry. Without an idle checksum, a divergence after the last periodic checksum
@@ -274,6 +281,7 @@ impl ConsistencyCheck {
         engine: &mut Engine<M, P>,
         now_ms: u64,
     ) {
+        self.judge_damage(engine.replica());
         self.acquit_last_copy(engine);
         self.hand_over(engine, now_ms);
         self.step_resync(engine, now_ms);
@@ -290,8 +298,8 @@ impl ConsistencyCheck {
         debug_assert!(
             self.diverged_at().is_none() || self.trusted_peers(engine.replica()).next().is_some()
         );
-        // Only the verdicts on other members come from their own admission.
-        debug_assert!(!self.own.verdict.is_admitted);
+        // This node admits only damage.
+        debug_assert!(!self.own.verdict.is_admitted || self.own.is_intact == Some(false));
         debug_assert!(match self.resync {
             // The state counts as a copy before the copy arrives.
             Resync::Copying(_) => self.own.is_copy,

@@ -7,16 +7,17 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::{Sender, channel};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use raftbare_service::StateMachine;
 use raftbare_service::engine::round_trip::Defect;
 use raftbare_service::engine::{Engine, Fault, Replicated};
+use tokio::sync::oneshot;
 use tracing::error;
 
 use super::hashes::{cheap_clones, has_unstable_digest};
 use super::replay_record::Recorder;
-use crate::inbox::{Callback, InboxSender, Input};
+use crate::inbox::{Callback, InboxSender, Input, Results};
 use crate::protocol::encoding::read_snapshot;
 use crate::storage::log::Payload;
 use crate::storage::open::failure;
@@ -133,18 +134,42 @@ impl<M: StateMachine + Send> ReadCopy<M> {
         });
     }
 
-    /// Records the results of the last commands, for the replay check.
+    /// Records the results of the last commands, and leaves the state, for the replay check.
     pub(crate) fn close(&mut self, engine: &Engine<M, Payload>) {
         let (done, is_done) = channel::<()>();
+        let begun = Instant::now();
         self.forward(engine);
         self.run(move |worker| {
-            if worker.recorder.has_news() {
-                worker.take_checksum();
+            worker.update_record();
+            // Later, the next node can be running, and would not delete the file.
+            if let Some(state) = &worker.state
+                && begun.elapsed() < Self::CLOSE_TIMEOUT
+            {
+                worker.recorder.leave_state(state);
             }
             drop(done);
             Ok(())
         });
         let _ = is_done.recv_timeout(Self::CLOSE_TIMEOUT);
+    }
+
+    /// Sends what [`close`](Self::close) would leave, if that covers any command.
+    pub(crate) fn export_results(
+        &mut self,
+        engine: &Engine<M, Payload>,
+        to: oneshot::Sender<Results>,
+    ) {
+        self.forward(engine);
+        let spool = self.new_spool();
+        self.run(move |worker| {
+            worker.update_record();
+            if let Some(state) = &worker.state
+                && let Some(results) = worker.recorder.export(state, spool)
+            {
+                let _ = to.send(results);
+            }
+            Ok(())
+        });
     }
 
     /// Tells the node if equal states can have different digests.

@@ -2,6 +2,9 @@
 //!
 //! The file `replay-check-ID` has the record in postcard, and then its checksum. The file is overwritten in place, and never
 //! synced: if it is old, damaged or missing, the next binary checks fewer commands, or none.
+//!
+//! While a node is shut down, `replay-check-ID.state` has the recorded state itself, as a snapshot. It counts only if it has the
+//! record's checksum, and no node ever starts from it.
 
 use std::any::type_name;
 use std::io::{self, Write as _};
@@ -15,14 +18,19 @@ use serde::{Deserialize, Serialize};
 use tracing::warn;
 
 use super::hashes::Hashes;
-use crate::protocol::encoding::Sink;
+use crate::inbox::Results;
+use crate::protocol::encoding::{Sink, write_snapshot};
 use crate::storage::data_dir::private_file;
+use crate::storage::spool::Spool;
 use crate::util::checksum::{Hasher, checksum};
 use crate::util::digest::{digest, mix, unordered_digest};
+use crate::util::free_space::check_disk;
 use crate::util::shapes::Shapes;
 
 /// A longer response counts only with its length, which bounds the cost of a write. This is a part of the format.
 const MAX_HASHED_BYTES: usize = 256;
+/// A stopping node waits only a second for its record, which would not be enough to write a larger state.
+const MAX_LEFT_BYTES: usize = 64 << 20;
 
 /// The checksum of the executable. Its size and date would not do, because reproducible builds give every file the same date.
 static EXECUTABLE: LazyLock<Option<u32>> = LazyLock::new(|| {
@@ -136,16 +144,34 @@ impl Record {
 
     /// Returns the record in a file, if it is intact and belongs to this store.
     pub(super) fn read(path: &Path, store: u64) -> Option<Self> {
+        Self::decode(&fs::read(path).ok()?, store)
+    }
+
+    pub(super) fn decode(bytes: &[u8], store: u64) -> Option<Self> {
         // The rest of a longer record can follow.
-        let (record, sum): (Self, u32) = postcard::from_bytes(&fs::read(path).ok()?).ok()?;
+        let (record, sum): (Self, u32) = postcard::from_bytes(bytes).ok()?;
         (record.store == store && checksum(&encode(&record)?) == sum).then_some(record)
     }
 
+    fn encode(&self) -> Option<Vec<u8>> {
+        encode(&(self, checksum(&encode(self)?)))
+    }
+
     pub(super) fn write(&self, path: &Path) -> io::Result<()> {
-        let bytes = encode(self).and_then(|bytes| encode(&(self, checksum(&bytes))));
-        let bytes = bytes.ok_or(io::ErrorKind::InvalidData)?;
+        let bytes = self.encode().ok_or(io::ErrorKind::InvalidData)?;
         private_file().create(true).open(path)?.write_all(&bytes)
     }
+
+    /// Returns whether this snapshot has the recorded state.
+    pub(super) fn describes(&self, snapshot: &[u8]) -> bool {
+        self.state
+            .is_some_and(|hashes| hashes.checksum == checksum(snapshot))
+    }
+}
+
+/// Returns the file in which a node leaves its state, beside its record.
+pub(super) fn state_path(record: &Path) -> PathBuf {
+    record.with_extension("state")
 }
 
 /// Keeps the record of a running node.
@@ -161,6 +187,7 @@ pub(super) struct Recorder {
 
 impl Recorder {
     pub(super) fn new<M: StateMachine>(path: PathBuf, store: u64) -> Self {
+        let _ = fs::remove_file(state_path(&path));
         Self {
             found_index: Record::read(&path, store).map_or(0, |found| found.responses.last),
             path,
@@ -183,6 +210,41 @@ impl Recorder {
     pub(super) fn has_news(&self) -> bool {
         let Responses { after, last, .. } = self.record.responses;
         last > after.max(self.stored_index) && last >= self.found_index
+    }
+
+    /// Returns whether the stored record has the state after the last command. A snapshot ends a record.
+    fn is_current(&self) -> bool {
+        let Responses { after, last, .. } = self.record.responses;
+        last > after && last == self.stored_index && self.record.state.is_some()
+    }
+
+    /// Leaves the recorded state for the next binary, if the disk has room. Call this at a shutdown.
+    pub(super) fn leave_state<M: StateMachine>(&self, state: &Replicated<M>) {
+        let fits = |len| len <= MAX_LEFT_BYTES && check_disk(&self.path, len as u64).is_ok();
+        if !(self.is_current() && fits(state.state_len())) {
+            return;
+        }
+        let path = state_path(&self.path);
+        let file = private_file().create(true).truncate(true).open(&path);
+        let written = file.and_then(|mut file| write_snapshot(state, false, &mut file));
+        if written.is_err() {
+            // That only weakens the next check. But a full disk would keep each binary from starting.
+            let _ = fs::remove_file(path);
+        }
+    }
+
+    /// Returns what a shutdown would leave now, whatever the size of the state.
+    pub(super) fn export<M: StateMachine>(
+        &self,
+        state: &Replicated<M>,
+        mut spool: Spool,
+    ) -> Option<Results> {
+        let record = self.record.encode().filter(|_| self.is_current())?;
+        write_snapshot(state, false, &mut spool).ok()?;
+        Some(Results {
+            record,
+            state: spool,
+        })
     }
 
     /// Records the state after the last command. A failure is only logged, because it merely weakens the next check.

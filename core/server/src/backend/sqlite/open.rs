@@ -49,11 +49,12 @@ pub(super) struct OpenDatabase<D> {
 }
 
 impl<D: Database> OpenDatabase<D> {
-    /// Opens the database, and resumes the engine from it.
+    /// Opens the database, and resumes the engine from it. `is_suspect` says that the file may have been found corrupt.
     pub(super) fn start(
         files: &Files,
         engine: &mut SqliteEngine<D>,
         inbox: InboxSender,
+        is_suspect: bool,
     ) -> Result<Self> {
         let (connection, path) = (files.open()?, files.database());
         metadata::begin(
@@ -66,7 +67,7 @@ impl<D: Database> OpenDatabase<D> {
         let gate = Arc::new(ReadGate::default());
         Ok(Self {
             read_pool: ReadPool::new(&path, gate.clone()),
-            page_check: PageCheck::start(&path, D::prepare)?,
+            page_check: PageCheck::start(&path, D::prepare, is_suspect)?,
             rehearsal: Rehearsal::new(Schema::of::<D>(), files.clone()),
             failed_step: None,
             checkpoints: Checkpoints::start(wal.clone(), gate, move |it| event_sender.send(it))?,
@@ -168,8 +169,14 @@ pub(super) fn check(schema: Schema, connection: &Connection) -> Result<()> {
     if found != own {
         metadata::set_service(connection, own)?;
     }
+    check_steps(schema, connection)?;
+    warn_of_edits(schema, connection)
+}
+
+/// Fails if a migration step has changed since it ran.
+pub(super) fn check_steps(schema: Schema, connection: &Connection) -> Result<()> {
     match schema::first_changed(connection, schema.steps)? {
-        None => warn_of_edits(schema, connection),
+        None => Ok(()),
         Some((number, text)) => Err(DatabaseError::wrong_binary(format!(
             "step {number} of SCHEMA has changed since it has run, or the cluster has run a correction: use a binary whose \
                  step is {text:?}, and add a new step at the end for any change. If \

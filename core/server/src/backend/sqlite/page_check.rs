@@ -4,14 +4,18 @@
 //! writes. It waits one second for each MiB of the file before each round, and the WAL grows while a large table is checked. The
 //! node keeps running after a finding, but stops if a command or a checksum needs that page. Files over 256 MiB get only
 //! `quick_check`, which misses a changed index entry.
+//!
+//! A node with a finding counts as diverged while another server has passed a whole round. A restart forgets the finding, but not
+//! that verdict. So a node that starts as diverged begins its first round at once, and counts as damaged until it has passed.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::{Acquire, Relaxed, Release};
 use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
-use std::{fs, io};
+use std::{fs, io, mem};
 
 use raftbare::NodeId;
 use rusqlite::{Connection, ErrorCode, Result};
@@ -45,15 +49,21 @@ struct Shared {
     path: PathBuf,
     prepare: Prepare,
     is_closed: AtomicBool,
+    /// Whether each table has been checked once.
+    has_round: AtomicBool,
+    /// Whether the file counts as damaged before that.
+    is_suspect: bool,
     corrupt: Mutex<BTreeMap<String, Trouble>>,
 }
 
 impl PageCheck {
-    pub(super) fn start(path: &Path, prepare: Prepare) -> io::Result<Self> {
+    pub(super) fn start(path: &Path, prepare: Prepare, is_suspect: bool) -> io::Result<Self> {
         let shared = Arc::new(Shared {
             path: path.to_owned(),
             prepare,
             is_closed: AtomicBool::new(false),
+            has_round: AtomicBool::new(false),
+            is_suspect,
             corrupt: Mutex::default(),
         });
         let (thread, worker) = (thread::Builder::new(), shared.clone());
@@ -64,6 +74,17 @@ impl PageCheck {
                 .spawn(move || worker.run())?,
         );
         Ok(Self { shared, thread })
+    }
+
+    /// Returns `None` while nothing is known.
+    pub(super) fn is_intact(&self) -> Option<bool> {
+        // A finding of the first round precedes the end of that round.
+        let has_round = self.shared.has_round.load(Acquire);
+        match lock(&self.shared.corrupt).is_empty() {
+            true if has_round => Some(true),
+            true if !self.shared.is_suspect => None,
+            _ => Some(false),
+        }
     }
 
     pub(super) fn add_problems(&self, node: NodeId, problems: &mut Vec<Problem>) {
@@ -89,7 +110,10 @@ impl Drop for PageCheck {
 impl Shared {
     fn run(self: &Arc<Self>) {
         let len = || fs::metadata(&self.path).map_or(0, |metadata| metadata.len());
-        while self.pause(Duration::from_secs(1 + len() / BYTES_PER_SECOND)) {
+        let mut is_urgent = self.is_suspect;
+        while mem::take(&mut is_urgent)
+            || self.pause(Duration::from_secs(1 + len() / BYTES_PER_SECOND))
+        {
             if let Err(error) = self.round(len() <= MAX_THOROUGH_BYTES) {
                 self.record(SCHEMA, Err(error));
             }
@@ -118,6 +142,7 @@ impl Shared {
                 break;
             }
         }
+        self.has_round.store(true, Release);
         Ok(())
     }
 

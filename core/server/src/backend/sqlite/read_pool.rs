@@ -1,5 +1,6 @@
 //! [`ReadPool`]: the thread pool that reads a database. Each read runs in its own transaction.
 
+use std::cell::Cell;
 use std::collections::{HashMap, VecDeque};
 use std::marker::PhantomData;
 use std::path::{Path, PathBuf};
@@ -9,6 +10,7 @@ use std::thread::{self, JoinHandle, ThreadId};
 use std::time::Duration;
 
 use raftbare_service::engine::Error;
+use rusqlite::hooks::{AuthAction, AuthContext, Authorization};
 use rusqlite::{Connection, InterruptHandle};
 use tracing::warn;
 
@@ -29,6 +31,11 @@ use crate::util::tasks::{SQL_STACK_BYTES, job};
 const MAX_THREADS: usize = 16;
 /// A read checks its deadline after this many SQLite instructions.
 const INSTRUCTIONS: i32 = 2_000;
+
+thread_local! {
+    /// Whether a read may have changed the settings of this thread's connection, which later reads must not inherit.
+    static IS_CHANGED: Cell<bool> = const { Cell::new(false) };
+}
 
 /// Dropping the pool interrupts the running reads, and closes their connections.
 pub(super) struct ReadPool<D> {
@@ -139,7 +146,7 @@ impl<D: Database> Shared<D> {
             let last_step = then.run(end.ok_or(Error::Busy));
             Deadline::of_this_thread().clear();
             // A transaction that stays open would keep the WAL from being reused.
-            state.take_if(|it| run(it, "ROLLBACK").is_err());
+            state.take_if(|it| IS_CHANGED.take() || run(it, "ROLLBACK").is_err());
             drop(pass);
             lock(&self.queue).idle += 1;
             last_step.into_iter().for_each(|step| step());
@@ -177,6 +184,7 @@ impl<D: Database> Shared<D> {
             (files::connect_to_read(&self.path)?, self.is_closed.clone());
         connection.execute_batch("PRAGMA cache_size = -1000")?;
         functions::register(&connection, D::prepare)?;
+        connection.authorizer(Some(note_changes))?;
         let deadline = Deadline::of_this_thread();
         let reader = (deadline.clone(), connection.get_interrupt_handle());
         lock(&self.readers).insert(thread::current().id(), reader);
@@ -184,6 +192,20 @@ impl<D: Database> Shared<D> {
         connection.progress_handler(INSTRUCTIONS, Some(should_interrupt))?;
         Ok(connection)
     }
+}
+
+fn note_changes(context: AuthContext<'_>) -> Authorization {
+    let is_change = match context.action {
+        AuthAction::Attach { .. } => true,
+        // The argument of a pragma such as `table_info` or `index_list` is no setting.
+        AuthAction::Pragma {
+            pragma_name: name,
+            pragma_value: Some(_),
+        } => !(name.ends_with("info") || name.ends_with("_list")),
+        _ => false,
+    };
+    IS_CHANGED.set(IS_CHANGED.get() || is_change);
+    Authorization::Allow
 }
 
 fn run(connection: &Connection, sql: &str) -> rusqlite::Result<usize> {

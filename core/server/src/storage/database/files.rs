@@ -160,6 +160,22 @@ pub(crate) fn connect_to_read(path: &Path) -> rusqlite::Result<Connection> {
     )
 }
 
+/// Opens the database of a node that may be running, and creates no file.
+///
+/// A reader needs the index of the WAL, which a running node has. Without that index, this ignores the commits in the WAL.
+#[cfg(feature = "ctl")]
+pub(crate) fn connect_without_trace(path: &Path) -> Result<Connection> {
+    let option = match with_suffix(path, "-shm").try_exists()? {
+        true => "readonly_shm",
+        false => "immutable",
+    };
+    let bytes = path.as_os_str().as_encoded_bytes();
+    let escaped = String::from_iter(bytes.iter().map(|byte| format!("%{byte:02x}")));
+    let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_URI;
+    let uri = format!("file:{escaped}?{option}=1");
+    Ok(Connection::open_with_flags(uri, flags)?)
+}
+
 fn set_journal(connection: &Connection, mode: &str) -> Result<()> {
     let found: String =
         connection.pragma_update_and_check(None, "journal_mode", mode, |it| it.get(0))?;

@@ -97,11 +97,7 @@ impl Drop for DiskDirectory {
 
 impl Directory for DiskDirectory {
     fn names(&self) -> io::Result<Vec<String>> {
-        let entries = fs::read_dir(&self.path)?;
-        let names = entries.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned()));
-        names
-            .filter(|name| !matches!(name, Ok(name) if name == LOCK))
-            .collect()
+        names_in(&self.path)
     }
 
     fn open(&self, name: &str) -> io::Result<Box<dyn StoreFile>> {
@@ -124,7 +120,11 @@ impl Directory for DiskDirectory {
         let path = self.path.join(name);
         // The blocks are freed on the last close, which can be slow. Keep the file open to close it on another thread.
         let open = File::open(&path).ok().filter(|_| cfg!(unix));
-        fs::remove_file(path)?;
+        match fs::remove_file(path) {
+            // Somebody has deleted the file already, and the store no longer needs it.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            removed => removed?,
+        }
         open.into_iter().for_each(data_dir::close_later);
         Ok(())
     }
@@ -135,6 +135,47 @@ impl Directory for DiskDirectory {
             false => Ok(()),
         }
     }
+}
+
+/// A directory that another process may use meanwhile. It takes no lock, and each change fails.
+#[cfg(feature = "ctl")]
+#[derive(Debug)]
+pub(super) struct ReadOnlyDirectory(pub(super) PathBuf);
+
+#[cfg(feature = "ctl")]
+impl Directory for ReadOnlyDirectory {
+    fn names(&self) -> io::Result<Vec<String>> {
+        names_in(&self.0)
+    }
+
+    fn open(&self, name: &str) -> io::Result<Box<dyn StoreFile>> {
+        let file = File::open(self.0.join(name))?;
+        Ok(Box::new(DiskFile { file, syncs: false }))
+    }
+
+    fn create(&self, _: &str) -> io::Result<Box<dyn StoreFile>> {
+        Err(io::ErrorKind::ReadOnlyFilesystem.into())
+    }
+
+    fn rename(&self, _: &str, _: &str) -> io::Result<()> {
+        Err(io::ErrorKind::ReadOnlyFilesystem.into())
+    }
+
+    fn remove(&self, _: &str) -> io::Result<()> {
+        Err(io::ErrorKind::ReadOnlyFilesystem.into())
+    }
+
+    fn sync(&self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+pub(super) fn names_in(dir: &Path) -> io::Result<Vec<String>> {
+    let entries = fs::read_dir(dir)?;
+    let names = entries.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned()));
+    names
+        .filter(|name| !matches!(name, Ok(name) if name == LOCK))
+        .collect()
 }
 
 #[derive(Debug)]

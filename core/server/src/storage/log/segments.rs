@@ -4,6 +4,7 @@
 //! large steps, and is reused once log compaction has made its records obsolete.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::mem;
 use std::ops::Range;
 
 use super::StoreError;
@@ -57,6 +58,8 @@ pub(super) struct Segments {
     last_checksum: u32,
     /// The evidence of the last segment, in case its file is lost.
     marker: NewestMarker,
+    /// Whether the next record begins a segment, even if the last one has room.
+    is_ended: bool,
 }
 
 #[derive(Debug)]
@@ -86,6 +89,7 @@ impl Segments {
             tail: 0..0,
             last_checksum: 0,
             marker: NewestMarker::default(),
+            is_ended: false,
         }
     }
 
@@ -178,7 +182,7 @@ impl Segments {
         keys: Keys,
     ) -> Result<(), StoreError> {
         let is_full = record::end_of(self.tail.end, record.len()) > self.sizes.segment;
-        let is_new_segment = is_full || self.used.is_empty();
+        let is_new_segment = mem::take(&mut self.is_ended) || is_full || self.used.is_empty();
         let mut next = match is_new_segment {
             true => Some(self.begin_segment(dir)?),
             false => None,
@@ -241,6 +245,17 @@ impl Segments {
             highest: 0,
             file,
         })
+    }
+
+    /// Makes the next record begin a segment.
+    pub(super) fn end_segment(&mut self) {
+        self.is_ended = true;
+    }
+
+    /// Removes all files that are kept for reuse.
+    pub(super) fn remove_free(&mut self, dir: &dyn Directory) -> Result<(), StoreError> {
+        let mut files = self.free.drain(..);
+        Ok(files.try_for_each(|file| dir.remove(&file.name))?)
     }
 
     /// Removes one file if too many are free. Returns whether a file was removed.

@@ -1,6 +1,9 @@
 //! [`between`]: compares two versions of a type. It finds the fields and variants that have changed their position, and the
 //! numeric types whose encoding in postcard has changed.
 //!
+//! A name has moved if both versions have it, but at different positions. `Add` stays where it is if a new name such as `AddV1`
+//! takes its position, so another part may then be called `Add`.
+//!
 //! Every other difference is allowed. The rules are symmetric: if an edit is allowed, so is its rollback.
 
 use std::collections::{HashMap, HashSet, VecDeque};
@@ -83,11 +86,7 @@ pub(crate) fn between(old: &Shapes, new: &Shapes, root: &str) -> Vec<Change> {
                             || !old_slot.is_named_in(&new_slots)
                     });
                     pending.extend(successor.map(|slot| {
-                        (
-                            old_slot.part.shape,
-                            slot.part.shape,
-                            new.place_of(slot.index, &place),
-                        )
+                        (old_slot.shape, slot.shape, new.place_of(slot.index, &place))
                     }));
                 }
                 changes.extend(
@@ -137,17 +136,41 @@ fn changed_order(old: &Shape, new: &Shape, moved: &str, place: String, is_root: 
     }
 }
 
+/// Returns the first variant that has moved, given the name and the aliases of each.
+pub(crate) fn moved_variant<'a>(
+    old: &'a [Vec<String>],
+    new: &'a [Vec<String>],
+) -> Option<&'a String> {
+    let slots = |variants: &'a [Vec<String>]| {
+        Vec::from_iter(variants.iter().enumerate().map(|(index, names)| Slot {
+            names,
+            shape: None,
+            index,
+            offset: index,
+            width: 1,
+        }))
+    };
+    moved_name(&slots(old), &slots(new))
+}
+
 /// Returns the first name that both sides have, but at different positions.
 fn moved_name<'a>(old: &[Slot<'a>], new: &[Slot<'a>]) -> Option<&'a String> {
-    let arrivals = Vec::from_iter(new.iter().filter(|slot| !slot.stays_in(old)));
-    let mut departures = old.iter().filter(|slot| !slot.stays_in(new));
+    let arrivals = Vec::from_iter(new.iter().filter(|slot| !slot.stays(new, old)));
+    let mut departures = old.iter().filter(|slot| !slot.stays(old, new));
     let moved = departures.find(|slot| arrivals.iter().any(|other| other.shares_name(slot)))?;
-    moved.part.names.first()
+    moved.names.first()
+}
+
+/// Returns `add` for `addv1`.
+fn without_version(folded: &str) -> Option<&str> {
+    let rest = folded.trim_end_matches(|letter: char| letter.is_ascii_digit());
+    rest.strip_suffix('v').filter(|_| rest.len() < folded.len())
 }
 
 /// A part, with its position in the encoding.
 struct Slot<'a> {
-    part: &'a Part,
+    names: &'a [String],
+    shape: Option<usize>,
     index: usize,
     /// The total width of the parts before this one.
     offset: usize,
@@ -156,8 +179,8 @@ struct Slot<'a> {
 
 impl Slot<'_> {
     fn shares_name(&self, other: &Self) -> bool {
-        let is_shared = |name: &String| other.part.names.iter().any(|own| fold(own) == fold(name));
-        self.part.names.iter().any(is_shared)
+        let is_shared = |name: &String| other.names.iter().any(|own| fold(own) == fold(name));
+        self.names.iter().any(is_shared)
     }
 
     fn is_named_in(&self, others: &[Self]) -> bool {
@@ -169,15 +192,27 @@ impl Slot<'_> {
         self.offset <= other.offset && end(other) <= end(self)
     }
 
-    fn stays_in(&self, others: &[Self]) -> bool {
+    /// Returns whether this is `other` with a version in its name, which none of `others` has.
+    fn is_version_of(&self, other: &Self, others: &[Self]) -> bool {
+        let is_version = |name: &String| {
+            let name = fold(name);
+            let is_stem = |stem| other.names.iter().any(|plain| fold(plain) == stem);
+            without_version(&name).is_some_and(is_stem)
+        };
+        self.names.iter().any(is_version) && !self.is_named_in(others)
+    }
+
+    /// Returns whether the other side has this part at the same position. `own` is the side of this part.
+    fn stays(&self, own: &[Self], others: &[Self]) -> bool {
         // A new group of fields can take the name of any of its fields.
         let is_here =
             |other: &&Self| other.index == self.index || other.covers(self) || self.covers(other);
-        self.width == 0
-            || others
-                .iter()
-                .filter(is_here)
-                .any(|other| other.shares_name(self))
+        let is_same = |other: &Self| {
+            other.shares_name(self)
+                || self.is_version_of(other, others)
+                || other.is_version_of(self, own)
+        };
+        self.width == 0 || others.iter().filter(is_here).any(is_same)
     }
 }
 
@@ -232,7 +267,8 @@ impl<'a> Layout<'a> {
                 _ => 1,
             };
             slots.push(Slot {
-                part,
+                names: &part.names,
+                shape: part.shape,
                 index,
                 offset,
                 width,

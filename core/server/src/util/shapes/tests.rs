@@ -170,18 +170,40 @@ fn a_moved_field_is_one_change() {
 fn a_reused_name_hides_no_change_in_the_renamed_part() {
     types! {
         enum Old { Add(u32, Role) }
-        enum New<T> { AddV1(u32, T), Add(i32) }
+        enum New<T> { OldAdd(u32, T), Add(i32) }
         struct Shifted { second: i32, third: f32 }
     }
-    assert_eq!(changes::<Old, New<Role>>(), "AddV1,Add");
+    assert_eq!(changes::<Old, New<Role>>(), "OldAdd,Add");
     assert_eq!(
         changes::<Old, New<Inserted>>(),
-        "AddV1,Add+Inserted=Guest,Admin,Member"
+        "OldAdd,Add+Inserted=Guest,Admin,Member"
     );
     assert_eq!(
         changes::<Pair<u32, u8>, Shifted>(),
         "Shifted=second,third+Shifted.second=i32+Shifted.third=f32"
     );
+}
+
+#[test]
+fn a_part_can_get_a_version_in_its_name_and_pass_its_name_on() {
+    types! {
+        enum Old { Add(Role), Delete }
+        enum New<T> { AddV1(T), Delete, Add(i32) }
+        #[serde(rename_all = "snake_case")]
+        enum Later { AddV1(Role), Delete, AddV12(i32), Add(f32) }
+        enum Shifted { AddV2(Role), Add(Role), Delete }
+        struct Addresses { ip: u8, ipv6: u8 }
+        struct Swapped { ipv6: u8, ip: u8 }
+    }
+    assert_eq!(changes::<Old, New<Role>>(), "");
+    assert_eq!(changes::<New<Role>, Later>(), "");
+    assert_eq!(changes::<Old, Later>(), "");
+    assert_eq!(
+        changes::<Old, New<Inserted>>(),
+        "Inserted=Guest,Admin,Member"
+    );
+    assert_eq!(changes::<Old, Shifted>(), "AddV2,Add,Delete");
+    assert_eq!(changes::<Addresses, Swapped>(), "Swapped=ipv6,ip");
 }
 
 #[test]

@@ -70,9 +70,6 @@ edition! { signed { type Money = i32; } }
 edition! { swapped_payment { types! { pub(crate) struct Payment { to: u8, from: u8 } } } }
 edition! { fixed_apply { const CHECKS_EMAIL: bool = true; } }
 edition! { replaced_command, View => get, payments {} }
-edition! { replaced_field, Delete => remove, refunds {
-    types! { #[derive(Default)] pub(crate) struct Totals { commands: u32, refunds: u32 } }
-} }
 edition! { harmless, Remove => remove, payments {
     type Money = u64;
     types! { pub(crate) enum Role { Admin, Member, Guest } }

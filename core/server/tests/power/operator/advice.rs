@@ -44,6 +44,7 @@ pub(super) enum Condition {
     Persists,
     MajorityLost,
     AllLost,
+    NoneIntact,
     OnlyRemoved,
     HasPanicked,
     NoCorrectBinary,

@@ -20,7 +20,7 @@ pub(super) fn holds(site: &mut Site, advice: &Advice, step: &Step) -> bool {
         Condition::Overdue => true,
         Condition::Running => host.is_some_and(|it| site.is_awake(it)),
         Condition::MajorityLost => advice.steps.iter().all(|it| !can_bring_back(site, it)),
-        Condition::AllLost => !has_copy(site),
+        Condition::AllLost | Condition::NoneIntact => !has_copy(site),
         Condition::OnlyRemoved => {
             has_copy(site) && copies(site).all(|it| site.volumes[it].removal_marker().exists())
         }

@@ -15,7 +15,8 @@ use crate::raw::RawMachine;
 
 const PERIOD_MS: u64 = 1_000;
 
-/// The order of the fields is a wire format. Later releases can append more.
+/// The order of the fields is a wire format. A `bool` follows once the sender knows whether its storage is intact. Later releases
+/// can append more after that.
 #[derive(Serialize, Deserialize)]
 struct Announcement {
     /// The version of the sender's binary.
@@ -70,6 +71,7 @@ impl ConsistencyCheck {
             };
             let mut bytes = PeerFrame::ANNOUNCEMENT.to_vec();
             if format::write(&announcement, &mut bytes).is_ok() {
+                bytes.extend(self.own.is_intact.map(u8::from));
                 engine.frames.push((to, bytes));
             }
         }
@@ -90,7 +92,7 @@ impl ConsistencyCheck {
         let PeerFrame::Announcement(body) = PeerFrame::decode(bytes) else {
             return;
         };
-        let Ok(theirs) = postcard::from_bytes::<Announcement>(body) else {
+        let Ok((theirs, rest)) = postcard::take_from_bytes::<Announcement>(body) else {
             return;
         };
         if !engine.replica().node().config().contains(from) {
@@ -104,7 +106,9 @@ impl ConsistencyCheck {
             self.next_announcement_ms.get_or_insert(0);
         }
         // The flag precedes the checksum, so that the checksum of a copy never counts towards a majority.
-        self.members.entry(from).or_default().is_copy = theirs.is_copy;
+        let member = self.members.entry(from).or_default();
+        member.is_copy = theirs.is_copy;
+        member.is_intact = postcard::from_bytes(rest).ok();
         if let Some(Sample { at, value }) = theirs
             .checksum
             .filter(|_| theirs.version == engine.own_version())

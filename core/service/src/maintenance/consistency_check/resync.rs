@@ -9,7 +9,6 @@ use raftbare::replica::{Payload, Replica};
 use super::ConsistencyCheck;
 use super::checksums::{Comparison, RecentChecksums};
 use super::verdict::{is_majority, voting_servers};
-use crate::driver::ReplicatedState as _;
 use crate::engine::{Checksum, Engine};
 use crate::raw::RawMachine;
 use crate::state::sessions::FIRST_SEQ;
@@ -163,7 +162,7 @@ impl ConsistencyCheck {
         }
         // A new state in memory is durable only in a snapshot, which the old binary could not read.
         let needs_snapshot = !names_itself && !M::is_external_raw();
-        if needs_snapshot && engine.replicated().is_ahead() && engine.postpones_snapshots() {
+        if needs_snapshot && engine.snapshot_closes_rollback_window() {
             return Err(ResyncError::Upgrading);
         }
         Ok(())

@@ -6,6 +6,7 @@
 //! when those differ among themselves without a majority, or when none of them is left.
 
 use alloc::vec::Vec;
+use core::mem;
 
 use raftbare::NodeId;
 use raftbare::replica::{Payload, Problem, Replica, Trouble};
@@ -21,7 +22,7 @@ use crate::raw::RawMachine;
 /// |---|---|
 /// | `differs` is set | the server differs from a majority without copies, or an announcement or the store says so |
 /// | `differs` is cleared | the server equals a majority or the trusted servers; the trusted servers are split; the server announces the end of its verdict; this node is [acquitted](ConsistencyCheck::acquit) |
-/// | `is_admitted` changes | each announcement of the server overwrites it. It is never set for this node |
+/// | `is_admitted` changes | each announcement of the server overwrites it. For this node, it follows its [damage](ConsistencyCheck::set_intact) |
 ///
 /// Invariant: `at` never decreases, so delayed evidence cannot undo newer evidence.
 #[derive(Debug, Default)]
@@ -142,6 +143,32 @@ impl ConsistencyCheck {
         }
     }
 
+    /// Reports what the runtime's check of its storage has found: `Some(false)` after damage, `Some(true)` after a complete check
+    /// without any, and otherwise `None`. Checksums can miss such damage, as in an index.
+    pub fn set_intact(&mut self, is_intact: Option<bool>) {
+        if self.own.is_intact != is_intact {
+            (self.own.is_intact, self.keeps_damage) = (is_intact, false);
+            self.announce_soon();
+        }
+    }
+
+    /// Lets a damaged node count as diverged once a trusted server is intact, and until all of them are known to be damaged.
+    pub(super) fn judge_damage<P: Payload>(&mut self, replica: &Replica<P>) {
+        // A restart of either node makes this one forget that the other is intact.
+        let if_unknown = self.own.verdict.has_diverged();
+        let is_intact = |id| {
+            let known = self.members.get(&id).and_then(|it| it.is_intact);
+            known.unwrap_or(if_unknown)
+        };
+        let is_admitted = self.own.is_intact == Some(false)
+            && !self.keeps_damage
+            && self.trusted_peers(replica).any(is_intact);
+        if self.own.verdict.is_admitted != is_admitted {
+            self.own.verdict.is_admitted = is_admitted;
+            self.announce_soon();
+        }
+    }
+
     /// Ends the verdict on this node if the cluster has no other state left, as after `recover`.
     pub(super) fn acquit_last_copy<M: RawMachine, P: Payload>(&mut self, engine: &Engine<M, P>) {
         if self.diverged_at().is_some() && self.trusted_peers(engine.replica()).next().is_none() {
@@ -153,6 +180,7 @@ impl ConsistencyCheck {
     pub(super) fn acquit(&mut self, index: u64) {
         let verdict = &mut self.own.verdict;
         verdict.update(verdict.at.max(Point::idle(index)), false);
+        self.keeps_damage |= mem::take(&mut verdict.is_admitted);
         self.announce_soon();
     }
 

@@ -109,6 +109,13 @@ impl<M: StateMachine> Worker<M> {
         checksums::compute(state, self.index, &mut self.read_back, &mut self.recorder)
     }
 
+    /// Brings the record for the replay check up to date.
+    pub(super) fn update_record(&mut self) {
+        if self.recorder.has_news() {
+            self.take_checksum();
+        }
+    }
+
     fn apply(&mut self, replay: Replay<Payload>) -> Result<(), Stop> {
         let state = self
             .state

@@ -181,6 +181,7 @@ impl<D: Database> SqliteBackend<D> {
             &self.files,
             engine,
             self.inbox.clone(),
+            false,
         )?);
         engine.set_paused(false);
         Ok(())
