@@ -4,8 +4,8 @@ use std::path::Path;
 
 use raftbare::replica::Replica;
 
-use crate::Stop;
 use crate::storage::log::{Payload, Store};
+use crate::{Stop, StopKind};
 
 /// Runs the checks of a start that depend on where the state lives. It changes no file.
 pub(crate) type CheckUpgrade = fn(&Inspected<'_>) -> Result<Coverage, Stop>;
@@ -26,4 +26,13 @@ pub(crate) struct Coverage {
     pub(crate) unchecked: Vec<String>,
     /// Whether a second attempt may check more, because a running node can have changed its store meanwhile.
     pub(crate) may_be_outdated: bool,
+}
+
+/// The refusal of a binary that would start, but have no state.
+pub(crate) fn outdated(stored: u32, version: u32) -> Stop {
+    let text = format!(
+        "the data has version {stored}, and this binary has only version {version}, so the node would vote, but not serve. It is \
+         too late for a rollback: deploy a corrected binary with version {stored} or later"
+    );
+    Stop::store(StopKind::UnreadableData, text)
 }

@@ -193,8 +193,9 @@ fn a_member_is_taken_out_only_if_a_quorum_and_a_copy_remain() {
         let case = case.troubled(id, id as u64, corrupt_page()).with(id, |it| it.serves = Some(false));
         [1, 2].into_iter().fold(case, |case, by| case.troubled(by, id as u64, ConsistencyCheck::DIVERGED))
     };
-    quarantined(cluster("sss"), 2).gives("database_corrupt: CheckDisk2; ReplaceDatabase2 via1");
-    quarantined(quarantined(cluster("sss"), 1), 2).down(3).gives("TODO");
+    quarantined(cluster("sss"), 2).gives("database_corrupt: CheckDisk2; ReplaceDatabase2");
+    quarantined(quarantined(cluster("sss"), 1), 2).down(3).gives("member_silent database_corrupt database_corrupt: \
+        CheckDisk1 | NoneIntact KeepState1 | AllLost Restore1; CheckDisk2 | NoneIntact KeepState2; Start3");
     cluster("sss").troubled(1, 1, STORE_MISSING).gives("store_missing: Backup1; Replace1 via2");
     cluster("ss").troubled(1, 1, STORE_MISSING).troubled(2, 2, STORE_MISSING)
         .gives("store_missing store_missing: Backup1; Backup2; MountVolume1 | AllLost Restore1; MountVolume2");

@@ -125,6 +125,7 @@ fn cannot_use_service(store: &Path, error: io::Error) -> Stop {
 }
 
 /// Returns the name of the service that owns a store. It is empty if the service has none.
+#[cfg(feature = "ctl")]
 pub(crate) fn service(store: &Path) -> io::Result<String> {
     match fs::read_to_string(store.join(SERVICE)) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(String::new()),

@@ -77,7 +77,6 @@ async fn it_judges_the_files_of_a_stopped_node() {
     check("v0", dir, 0, "this binary has run here last").await;
     check("fee", dir, 3, "another state").await;
     check("no coupons", dir, 3, "cannot read the stored command").await;
-    // A debug build would start with each of these.
     check(
         "no upgrade",
         dir,
@@ -103,10 +102,15 @@ async fn it_reads_the_snapshot_even_if_no_command_follows() {
 }
 
 #[tokio::test]
-async fn it_lets_a_rollback_pass() {
+async fn it_lets_a_rollback_pass_until_the_upgrade_is_finalized() {
     let dir = &deployed().await;
     run::<V2>(dir).await;
     check("v0", dir, 0, "a lower `VERSION`").await;
+    let node = start::<V2>(dir).await;
+    node.finalize_upgrade().await.unwrap();
+    node.take_snapshot().await.unwrap();
+    stop(node).await;
+    check("v0", dir, 3, "too late for a rollback").await;
 }
 
 #[tokio::test]

@@ -157,7 +157,7 @@ async fn an_order_that_the_digest_cannot_ignore_refuses_no_upgrade() {
 }
 
 #[tokio::test]
-async fn the_left_state_is_private_and_goes_at_the_next_start() {
+async fn the_left_state_is_private_and_goes_with_the_next_record() {
     let dir = &deployed().await;
     let metadata = fs::metadata(left_state(dir)).unwrap();
     assert!(metadata.len() > 100);
@@ -166,8 +166,42 @@ async fn the_left_state_is_private_and_goes_at_the_next_start() {
         std::os::unix::fs::MetadataExt::mode(&metadata) & 0o777,
         0o600
     );
-    let _node = start::<V0>(dir).await;
+    let node = start::<V0>(dir).await;
+    write_and_record(&node, dir).await;
     assert!(!left_state(dir).exists());
+}
+
+#[tokio::test]
+async fn a_start_that_fails_at_the_snapshot_keeps_the_left_state() {
+    let dir = &TempDir::new().unwrap();
+    let node = open_shop(dir).await;
+    node.take_snapshot().await.unwrap();
+    node.write(V0::order("ann", 1)).await.unwrap();
+    stop(node).await;
+    let failed = builder::<Shop<2, FEE_WITHOUT_UPGRADE, New>>(dir);
+    if let Ok(node) = failed.start().await {
+        node.read(Edition::sales).await.unwrap_err();
+        let _ = node.shutdown().await;
+    }
+    assert_refused::<Shop<2, FEE, New>>(dir, "another state").await;
+}
+
+#[tokio::test]
+async fn a_start_without_a_quorum_keeps_the_left_state() {
+    let mut cluster = Cluster::<V0>::running(3).await;
+    cluster[1].write(V0::order("ann", 1)).await.unwrap();
+    stop(cluster.nodes.remove(&1).unwrap()).await;
+    cluster.kill_all().await;
+    cluster.start(1).await;
+    cluster.stop(1).await;
+    let fee = cluster.builder_for::<Shop<2, FEE, New>>(1).start().await;
+    assert!(fee.unwrap_err().to_string().contains("another state"));
+}
+
+#[tokio::test]
+async fn a_binary_that_panics_at_a_stored_command_is_refused() {
+    let dir = &deployed().await;
+    assert_refused::<Shop<1, PANICS_AT_ORDERS, ()>>(dir, "panics at the stored command").await;
 }
 
 #[tokio::test]

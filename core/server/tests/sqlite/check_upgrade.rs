@@ -26,6 +26,7 @@ fn child() {
         let code = match &*edition {
             "edited" => command.run_for::<Sqlite<Edited>>(),
             "invalid" => command.run_for::<Sqlite<Invalid>>(),
+            "outdated" => command.run_for::<Sqlite<Scripts<1>>>(),
             _ => command.run_for::<Sqlite<Scripts<2>>>(),
         };
         exit(
@@ -47,14 +48,18 @@ async fn check_editions(dir: &Path) {
         ("edited", 3, "step 1 of SCHEMA has changed"),
         ("invalid", 3, "step 2 of SCHEMA has failed"),
     ] {
-        let mut tool = Process::start(&mut this_test("check_upgrade::child", &(edition, dir)));
-        let status = until_some("the subcommand ends", async || tool.status()).await;
-        let output = String::from_iter(std::iter::from_fn(|| tool.next_line())) + &tool.log();
-        assert!(
-            status.code() == Some(code) && output.contains(text),
-            "{status}: {output}"
-        );
+        check(edition, dir, code, text).await;
     }
+}
+
+async fn check(edition: &str, dir: &Path, code: i32, text: &str) {
+    let mut tool = Process::start(&mut this_test("check_upgrade::child", &(edition, dir)));
+    let status = until_some("the subcommand ends", async || tool.status()).await;
+    let output = String::from_iter(std::iter::from_fn(|| tool.next_line())) + &tool.log();
+    assert!(
+        status.code() == Some(code) && output.contains(text),
+        "{status}: {output}"
+    );
 }
 
 #[tokio::test]
@@ -63,6 +68,7 @@ async fn it_checks_the_steps_beside_a_running_node_and_in_a_stopped_one() {
     node.write(add("milk")).await.unwrap();
     check_editions(&cluster.path(1)).await;
     assert_eq!(names(&node).await, "milk");
+    let wal = fs::read(cluster.path(1).join("state.sqlite-wal")).unwrap();
     node.shutdown().await.unwrap();
 
     let moved = cluster.path("50% of a copy?");
@@ -74,4 +80,21 @@ async fn it_checks_the_steps_beside_a_running_node_and_in_a_stopped_one() {
     let before = files();
     check_editions(&moved).await;
     assert!(files() == before);
+
+    fs::write(moved.join("state.sqlite-wal"), wal).unwrap();
+    check("appended", &moved, 3, "without its `-shm` file").await;
+}
+
+#[tokio::test]
+async fn it_refuses_a_binary_that_lacks_a_step_which_has_run() {
+    let dir = tempfile::TempDir::new().unwrap();
+    let node = raftbare_server::Service::<Sqlite<Scripts<2>>>::builder(1, dir.path());
+    let node = node.start().await.unwrap();
+    until_some("the step has run", async || {
+        (node.finalize_upgrade().await == Ok(2)).then_some(())
+    })
+    .await;
+    node.write(add("milk")).await.unwrap();
+    node.shutdown().await.unwrap();
+    check("outdated", dir.path(), 3, "too late for a rollback").await;
 }

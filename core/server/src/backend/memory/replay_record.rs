@@ -3,8 +3,9 @@
 //! The file `replay-check-ID` has the record in postcard, and then its checksum. The file is overwritten in place, and never
 //! synced: if it is old, damaged or missing, the next binary checks fewer commands, or none.
 //!
-//! While a node is shut down, `replay-check-ID.state` has the recorded state itself, as a snapshot. It counts only if it has the
-//! record's checksum, and no node ever starts from it.
+//! At a shutdown, a node leaves the recorded state itself in `replay-check-ID.state`, as a snapshot. That file stays until the record
+//! is replaced or the log is compacted past it, so a start that fails takes no evidence away. It counts only if it has the record's
+//! checksum, and no node ever starts from it.
 
 use std::any::type_name;
 use std::io::{self, Write as _};
@@ -187,7 +188,6 @@ pub(super) struct Recorder {
 
 impl Recorder {
     pub(super) fn new<M: StateMachine>(path: PathBuf, store: u64) -> Self {
-        let _ = fs::remove_file(state_path(&path));
         Self {
             found_index: Record::read(&path, store).map_or(0, |found| found.responses.last),
             path,
@@ -200,6 +200,13 @@ impl Recorder {
     /// Call this when a snapshot is loaded or taken, because the next replay can begin there.
     pub(super) fn begin_after(&mut self, index: u64) {
         self.record.responses = Responses::after(index);
+        if index >= self.found_index {
+            self.remove_left_state();
+        }
+    }
+
+    fn remove_left_state(&self) {
+        let _ = fs::remove_file(state_path(&self.path));
     }
 
     pub(super) fn after_entry(&mut self, index: u64, written: Option<&Written>) {
@@ -229,7 +236,7 @@ impl Recorder {
         let written = file.and_then(|mut file| write_snapshot(state, false, &mut file));
         if written.is_err() {
             // That only weakens the next check. But a full disk would keep each binary from starting.
-            let _ = fs::remove_file(path);
+            self.remove_left_state();
         }
     }
 
@@ -251,6 +258,9 @@ impl Recorder {
     pub(super) fn store<M: StateMachine>(&mut self, state: &Replicated<M>, hashes: Option<Hashes>) {
         if !self.has_news() {
             return;
+        }
+        if self.stored_index == 0 {
+            self.remove_left_state();
         }
         self.record.time_ms = state.time_ms();
         self.record.last_skipped = state.skipped().last();

@@ -8,7 +8,7 @@ use super::open::check_steps;
 use super::schema::{self, Schema};
 use super::validation::DryRun;
 use crate::Stop;
-use crate::backend::upgrade_check::{Coverage, Inspected};
+use crate::backend::upgrade_check::{Coverage, Inspected, outdated};
 use crate::storage::database::error::{DatabaseError, Result};
 use crate::storage::database::files::{self, Files};
 
@@ -19,7 +19,9 @@ pub(super) fn check_upgrade(schema: Schema, node: &Inspected<'_>) -> Result<Cove
     let valid = "Each step of SCHEMA runs on an empty database.";
     coverage.checked.push(valid.into());
     let path = Files::of(node.store_dir.parent().unwrap_or(Path::new(""))).database();
+    let steps = schema.steps.len() as u32;
     match run_steps(schema, &path).map_err(DatabaseError::into_stop)? {
+        Some(version) if version > steps => return Err(outdated(version, steps)),
         Some(version) => {
             dry_run.check_pending(|| version)?;
             let text = format!("The steps up to {version}, which have run here, are unchanged.");

@@ -162,11 +162,18 @@ pub(crate) fn connect_to_read(path: &Path) -> rusqlite::Result<Connection> {
 
 /// Opens the database of a node that may be running, and creates no file.
 ///
-/// A reader needs the index of the WAL, which a running node has. Without that index, this ignores the commits in the WAL.
+/// A reader needs the index of the WAL, which a running or killed node has. Fails if it would miss commits without that index.
 #[cfg(feature = "ctl")]
 pub(crate) fn connect_without_trace(path: &Path) -> Result<Connection> {
     let option = match with_suffix(path, "-shm").try_exists()? {
         true => "readonly_shm",
+        false if fs::metadata(with_suffix(path, "-wal")).is_ok_and(|wal| wal.len() > 0) => {
+            let text = format!(
+                "{} has a `-wal` file without its `-shm` file: copy that file too, or copy a node that was shut down",
+                path.display()
+            );
+            return Err(DatabaseError::new(StopKind::UnreadableData, text));
+        }
         false => "immutable",
     };
     let bytes = path.as_os_str().as_encoded_bytes();

@@ -81,6 +81,8 @@ impl Coverage {
         missing.retain(|it| !ON_REAL_NODES.contains(&it.as_str()));
         // These remedies follow a planned removal or a first start, and no fault. The server's tests of normal operation have them.
         missing.retain(|kind| kind != "unlist" && kind != "init");
+        // Only a database can be corrupt. The tests of SQLite follow this remedy.
+        missing.retain(|kind| kind != "keep_state");
         assert!(missing.is_empty(), "no seed follows {missing:?}");
         for check in [
             Check::TwoClusters,

@@ -136,6 +136,8 @@ impl World {
             Condition::KnowsOlderCopy | Condition::NewCluster => false,
             // The operator on real nodes covers this.
             Condition::OnlyRemoved => false,
+            // Simulated nodes have no database.
+            Condition::NoneIntact => false,
             // Simulated nodes have no peer list.
             Condition::Decommissioned | Condition::Needed | Condition::Refused => false,
             Condition::HasPanicked => machine

@@ -7,11 +7,13 @@
 
 use std::path::Path;
 
-use raftbare_service::engine::{self, Fault};
+#[cfg(feature = "ctl")]
+use raftbare_service::engine;
+use raftbare_service::engine::Fault;
 
 use crate::backend::memory::replay_record::Responses;
 #[cfg(feature = "ctl")]
-use crate::backend::upgrade_check::Coverage;
+use crate::backend::upgrade_check::{Coverage, outdated};
 use crate::{Action, Stop, StopKind};
 
 pub(super) const UNREADABLE_STATE: &str = "this binary cannot read the state of the previous binary, and so neither its snapshots \
@@ -31,8 +33,8 @@ pub(super) enum Equal {
 /// Why the results are not known to be equal.
 pub(super) enum NotEqual {
     Skipped(Skip),
-    /// This binary fails at the command with this index, or else at a stored state.
-    Halts(Option<u64>, Fault),
+    /// This binary cannot use a stored state, or the version of the data.
+    Halts(Fault),
     Refused(Refusal),
 }
 
@@ -50,6 +52,8 @@ pub(super) enum Skip {
 
 pub(super) enum Refusal {
     UnreadableCommand(u64),
+    /// At the command with this index.
+    Panic(u64),
     UnreadableState,
     Edited {
         difference: Difference,
@@ -82,6 +86,10 @@ impl Refusal {
                 "this binary cannot read the stored command {index}, which the previous binary has applied. {UNCHANGED}. To \
                  change the fields of a command, keep its variant as it is, append a new variant such as `AddV2`, and raise \
                  `VERSION`. On a development machine, begin with new data directories instead"
+            ),
+            Self::Panic(index) => format!(
+                "this binary panics at the stored command {index}, which the previous binary has applied. {UNCHANGED}, and \
+                 correct `apply`. Only on a development machine, delete the file {record}"
             ),
             Self::UnreadableState => format!(
                 "{UNREADABLE_STATE}. {UNCHANGED}. Only on a development machine, delete the file {record}"
@@ -157,14 +165,7 @@ pub(super) fn coverage(
             coverage.unchecked.push(text);
             return Ok(coverage);
         }
-        Err(NotEqual::Halts(_, Fault::Newer(stored))) => {
-            coverage.unchecked.push(format!(
-                "The state, because it is stored with version {stored}, and this binary has version {version}. The node would \
-                 serve only after it has copied the state of a member with this version."
-            ));
-            return Ok(coverage);
-        }
-        Err(NotEqual::Halts(index, fault)) => return Err(halt(index, fault)),
+        Err(NotEqual::Halts(fault)) => return Err(halt(fault, version)),
         Err(NotEqual::Refused(refusal)) => return Err(refusal.into_stop(record)),
     }
     let rest =
@@ -174,16 +175,13 @@ pub(super) fn coverage(
 }
 
 /// Describes why a node with this binary would not get through its stored data.
-fn halt(index: Option<u64>, fault: Fault) -> Stop {
-    let text = match (fault, index) {
-        (Fault::Retired(version), _) => engine::Stop::Retired(version).to_string(),
-        (Fault::NoUpgrade { stored, program }, _) => {
-            engine::Stop::NoUpgrade { stored, program }.to_string()
-        }
-        (_, Some(index)) => format!(
-            "this binary panics at the stored command {index}, which the previous binary has applied: correct `apply`"
-        ),
-        (_, None) => engine::Stop::UnreadableSnapshot.to_string(),
+#[cfg(feature = "ctl")]
+fn halt(fault: Fault, version: u32) -> Stop {
+    let text = match fault {
+        Fault::Newer(stored) => return outdated(stored, version),
+        Fault::Retired(version) => engine::Stop::Retired(version),
+        Fault::NoUpgrade { stored, program } => engine::Stop::NoUpgrade { stored, program },
+        _ => engine::Stop::UnreadableSnapshot,
     };
-    Stop::store(StopKind::UnreadableData, text)
+    Stop::store(StopKind::UnreadableData, text.to_string())
 }
