@@ -39,6 +39,7 @@ extern crate alloc;
 // | Module | Job |
 // |---|---|
 // | `codec`, `random`, `peer_frame` | serialization and its checks; a seeded generator; the tags of the frames between servers |
+// | `types` | the comparison of two versions of a stored type |
 // | `bootstrap` | the rule for when a node without data may create a cluster |
 // | `predecessor`, `machine`, `raw` | the formats of an older application; the traits that users implement |
 // | `driver` | timers, storage jobs, snapshots and apply, around a `Replica` |
@@ -63,6 +64,8 @@ mod predecessor;
 mod random;
 mod raw;
 mod state;
+#[doc(hidden)]
+pub mod types;
 #[doc(hidden)]
 pub mod witness;
 

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use postcard::ser_flavors::Flavor;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, DeserializeSeed};
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::depth::Nested;
@@ -93,6 +93,12 @@ pub(crate) fn read_nested<'a, T: Deserialize<'a>>(
         (Ok(value), Ok([])) => Ok(value),
         _ => Err(FormatError),
     }
+}
+
+/// Decodes a made-up value of at most eight levels from the start of `bytes`.
+pub fn read_sample<'a, S: DeserializeSeed<'a>>(seed: S, bytes: &'a [u8]) -> Option<S::Value> {
+    let mut reader = postcard::Deserializer::from_bytes(bytes);
+    seed.deserialize(Nested(&mut reader, 8)).ok()
 }
 
 #[cfg(test)]
