@@ -33,7 +33,7 @@ use crate::link::{MAX_PAYLOAD, payload};
 use crate::log::log;
 use crate::options::OPTIONS;
 use crate::outline::outlined;
-use crate::store::{Metadata, OpenError, Scrub, Store, StoreError};
+use crate::store::{Metadata, OpenError, Scrub, Store, StoreError, StoredTypes};
 
 /// The pause between two passes of the scrub. With the pass itself, damage shows within a day.
 const SCRUB_INTERVAL: Duration = Duration::from_secs(23 * 60 * 60);
@@ -55,7 +55,8 @@ const RESPONSE_TIME: Duration = Duration::from_millis(2);
 pub(crate) enum Job<P> {
     /// A storage job of the driver.
     Replica(driver::Job<P>),
-    SaveMetadata(Metadata),
+    /// Store the metadata, after any new record of a service's types.
+    SaveMetadata(Metadata, Option<Vec<u8>>),
     /// Create an empty store with this identity, and open it. A power cut can leave an empty store without an identity.
     Format(Identity),
     /// Leave the area blank.
@@ -83,8 +84,7 @@ pub(crate) enum Done<P> {
 pub(crate) struct Opened<P> {
     pub(crate) stored: Stored<P>,
     pub(crate) metadata: Metadata,
-    /// The stored hashes of the variants of a service's command.
-    pub(crate) variants: Vec<u8>,
+    pub(crate) types: StoredTypes,
     /// Differs after each boot in which something was written.
     pub(crate) incarnation: u32,
 }
@@ -187,8 +187,9 @@ impl<P: Payload> Jobs<P> {
             let done = match job {
                 Job::Replica(job) => outlined(pin!(perform(&mut store, job))).await,
                 Job::Erase => Done::Erased(store.erase().await),
-                Job::SaveMetadata(metadata) => {
-                    Done::MetadataSaved(metadata.identity, store.save_metadata(metadata).await)
+                Job::SaveMetadata(metadata, types) => {
+                    let saved = save_metadata(&mut store, metadata, types).await;
+                    Done::MetadataSaved(metadata.identity, saved)
                 }
                 Job::Format(identity) => Done::Opened(format(&mut store, id, identity).await),
             };
@@ -212,12 +213,29 @@ async fn open<P: Payload, F: NorFlash>(
     let stored = store.open(id, OPTIONS.limits).await?;
     store.settle().await?;
     let (metadata, variants) = store.metadata().await?;
+    let record = store.types().await?;
     Ok(Opened {
         stored,
         metadata,
-        variants,
+        types: StoredTypes { record, variants },
         incarnation: store.generation(),
     })
+}
+
+/// A service stores metadata every few entries, which is often enough to move its types along.
+async fn save_metadata<F: NorFlash>(
+    store: &mut Store<F>,
+    metadata: Metadata,
+    mut types: Option<Vec<u8>>,
+) -> Result<(), StoreError> {
+    if types.is_none() && store.are_types_behind() {
+        // A damaged record is dropped, so that the tail can pass it. The next boot writes it again.
+        types = Some(store.types().await.unwrap_or_default());
+    }
+    if let Some(record) = types {
+        store.save_types(record).await?;
+    }
+    store.save_metadata(metadata).await
 }
 
 async fn format<P: Payload, F: NorFlash>(

@@ -25,15 +25,24 @@ pub(crate) enum Work {
     Copy(usize),
     /// The dry run of this command, which is not in the log.
     DryRun(Command),
+    /// Checking the types of a new firmware.
+    Types,
 }
 
 impl Note {
     /// The node is doing nothing with the state.
     pub const EMPTY: Self = Self([0; _]);
 
+    pub(crate) const TYPES: Self = {
+        let mut note = Self::EMPTY;
+        note.0[0] = Self::TRACE;
+        note
+    };
+
     const COPY: u8 = 0x43;
     const STATE: u8 = 0x53;
     const DRY_RUN: u8 = 0x54;
+    const TRACE: u8 = 0x59;
 
     fn new(kind: u8, content: &[u8]) -> Self {
         let mut note = Self::EMPTY;
@@ -65,6 +74,7 @@ impl Note {
             Self::STATE => Some(Work::State(u64::from_le_bytes(content.try_into().ok()?))),
             Self::COPY => Some(Work::Copy(usize::from_le_bytes(content.try_into().ok()?))),
             Self::DRY_RUN => Command::from_slice(content).ok().map(Work::DryRun),
+            Self::TRACE => Some(Work::Types),
             _ => None,
         }
     }

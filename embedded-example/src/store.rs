@@ -9,15 +9,17 @@
 //! Each write is read back, and a sector that fails is skipped in this lap. The first write after a boot opens a new
 //! sector, so that nothing is ever appended after a torn item.
 //!
-//! A store of version 0.1.3 or earlier is converted when it is opened.
+//! A store of version 0.1.3 or earlier is converted when it is opened. That needs the default feature `old-stores`.
 //!
 //! This module imports only `identity`.
 
 mod area;
+#[cfg(feature = "old-stores")]
 mod banks;
 mod error;
 mod header;
 mod item;
+mod label;
 mod layout;
 mod metadata;
 mod mount;
@@ -25,10 +27,10 @@ mod ring;
 mod save;
 mod scrub;
 mod table;
+mod types;
 mod wear;
 pub(crate) mod witness;
 
-use alloc::vec::Vec;
 use core::ops::Range;
 
 use embedded_storage_async::nor_flash::NorFlash;
@@ -39,8 +41,9 @@ use raftbare::replica::{Payload, Stored};
 pub(crate) use error::{DAMAGED, ERASE};
 pub use error::{OpenError, StoreError};
 pub use layout::Layout;
-pub(crate) use metadata::{MAX_VARIANTS, Metadata, Record};
+pub(crate) use metadata::{Metadata, Record};
 pub(crate) use scrub::Scrub;
+pub(crate) use types::StoredTypes;
 
 use area::Area;
 use header::{Content, Owner};
@@ -55,8 +58,6 @@ use save::Pieces;
 pub struct Store<F> {
     ring: Ring<F>,
     content: Content,
-    /// The hashes of the variants of a service's command, which are saved with the metadata.
-    variants: Vec<u8>,
     is_open: bool,
     pieces: Pieces,
 }
@@ -70,7 +71,6 @@ impl<F: NorFlash> Store<F> {
         Self {
             ring: Ring::new(Area::new(flash, layout)),
             content: Content::Settings,
-            variants: Vec::new(),
             is_open: false,
             pieces: Pieces::default(),
         }
@@ -92,10 +92,9 @@ impl<F: NorFlash> Store<F> {
 
     /// Marks the store as that of a service. The table of settings cannot open a service's store, nor the other way
     /// round.
-    pub(crate) fn for_service(self, variants: Vec<u8>) -> Self {
+    pub(crate) fn for_service(self) -> Self {
         Self {
             content: Content::Service,
-            variants,
             ..self
         }
     }
@@ -179,15 +178,16 @@ impl<F: NorFlash> Store<F> {
         self.is_open = false;
         let ring = &mut self.ring;
         let owner = Owner::new(id, self.content);
-        let has_banks = banks::has_label(&mut ring.area, id, self.content).await?;
-        match has_banks {
-            true => banks::copy(ring, owner).await?,
-            false => ring.mount(owner).await?,
-        }
-        let stored = ring.load().await?;
-        if has_banks {
-            banks::remove_label(&mut ring.area).await?;
-        }
+        let stored = match label::is_present(&mut ring.area, id, self.content).await? {
+            #[cfg(feature = "old-stores")]
+            true => banks::convert(ring, owner).await?,
+            #[cfg(not(feature = "old-stores"))]
+            true => return Err(OpenError::OtherLayout),
+            false => {
+                ring.mount(owner).await?;
+                ring.load().await?
+            }
+        };
         self.is_open = true;
         Ok(stored)
     }

@@ -57,7 +57,8 @@
 //! keep the responses in a bit set instead of calling [`is_due`]. First, a board with a blank flash formats its store
 //! only when all initial nodes respond and none has a log. It stops if one has a log, or another list. Then the board
 //! with the lowest ID bootstraps once all have a store. A board outside the initial cluster formats its store when a
-//! member confirms that its node ID was never in use. A board that is the whole initial cluster has no protection.
+//! member confirms that its node ID was never in use. A blank board also listens for an election timeout, and waits while it
+//! hears a cluster. That is best effort, and the only protection if all initial nodes are blank.
 //! Once a cluster of boards has its cluster ID, it also refuses each empty store that it has not invited.
 //!
 //! Two runtimes do not follow the rule. They bootstrap on the user's order, even if a peer is silent, so the user must give

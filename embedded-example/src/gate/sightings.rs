@@ -92,9 +92,13 @@ impl Sightings {
         self.matching(|sighting| matches!(sighting, Sighting::Stranger))
     }
 
-    /// Returns whether any stranger is a running node, and not just a board that cannot use its store.
+    /// Returns the strangers that are running nodes, and not just boards that cannot use their stores.
+    pub(crate) fn running_strangers(&self) -> NodeSet {
+        self.strangers().without(self.stopped)
+    }
+
     pub(crate) fn has_running_stranger(&self) -> bool {
-        !self.strangers().without(self.stopped).is_empty()
+        !self.running_strangers().is_empty()
     }
 
     pub(crate) fn damaged(&self) -> NodeSet {

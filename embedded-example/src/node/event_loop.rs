@@ -309,7 +309,7 @@ impl<'a, const PORTS: usize, B: Board> EventLoop<'a, PORTS, B> {
             && let Some(identity) = gate.unsaved()
         {
             self.is_busy = true;
-            self.flash.start(Job::SaveMetadata(identity.into()));
+            self.flash.start(Job::SaveMetadata(identity.into(), None));
         }
         if !self.is_busy
             && let Some(job) = driver.next_job()

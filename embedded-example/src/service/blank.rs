@@ -9,13 +9,16 @@ use raftbare_service::StateMachine;
 
 use super::bootstrap::{Bootstrap, BootstrapState, PROBE_INTERVAL, Probe};
 use super::event_loop::NodeIo;
-use super::{Config, Error, Stop};
+use super::{Config, Error, Stop, Waiting};
 use crate::board::{Board, Feeder, Light, now_ms};
 use crate::gate::{Gate, Received};
 use crate::identity::Identity;
 use crate::link::{Network, NodeSet};
 
 /// Waits until this node may format its store, and returns the identity for that store.
+///
+/// Probes reach only the initial nodes, although boards that were added later can have all data. So the node first listens for an
+/// election timeout, and takes no part in a bootstrap while it hears a cluster.
 ///
 /// After [`Stop::Forgotten`], the node takes no more part in a bootstrap, and only an invitation ends the stop.
 pub(super) async fn wait_for_cluster<M: StateMachine, N: Network, B: Board>(
@@ -27,20 +30,25 @@ pub(super) async fn wait_for_cluster<M: StateMachine, N: Network, B: Board>(
     let mut bootstrap = Bootstrap::new(config.id, initial_cluster, BootstrapState::Blank);
     let mut gate = Gate::new(io.network, config.id, config.seed, Identity::NONE);
     let mut feeder = Feeder::default();
+    let listens_until_ms = now_ms() + config.election_ms;
     let identity = loop {
         feeder.feed(io.board).await;
         let stop = service.stopped();
+        let is_tick = gate.sightings.tick(now_ms());
+        let cluster = gate.sightings.running_strangers();
+        let may_bootstrap = now_ms() >= listens_until_ms && cluster.is_empty();
         if let Some(stop) = stop {
             while let Poll::Ready((id, _)) = poll_once(service.calls.next()) {
                 service.calls.complete(id, Err(Error::Stopped(stop)));
             }
-            if gate.sightings.tick(now_ms()) {
+            if is_tick {
                 gate.ask(None, NodeSet(initial_cluster));
             }
-        } else if bootstrap.is_complete() {
+        } else if bootstrap.is_newcomer || (bootstrap.is_complete() && may_bootstrap) {
             break Identity::NONE;
         } else {
-            service.set_waiting(bootstrap.waiting());
+            let beside = (!cluster.is_empty()).then_some(Waiting::BesideCluster(cluster));
+            service.set_waiting(bootstrap.waiting().or(beside));
             bootstrap.send_probes(io.network);
         }
         let input = select(io.network.receive(), Timer::after(PROBE_INTERVAL)).await;

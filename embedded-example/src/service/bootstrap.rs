@@ -81,6 +81,8 @@ pub(super) struct Bootstrap {
     pub(super) next: Instant,
     /// Whether this node is outside the initial cluster.
     is_joining: bool,
+    /// Whether a member has said that this node ID was never in use. The node then creates no cluster.
+    pub(super) is_newcomer: bool,
 }
 
 impl Bootstrap {
@@ -95,6 +97,7 @@ impl Bootstrap {
             missing: initial_cluster & !own,
             next: Instant::now(),
             is_joining: initial_cluster & own == 0,
+            is_newcomer: false,
         }
     }
 
@@ -137,7 +140,7 @@ impl Bootstrap {
         match (self.own.state, probe.state) {
             (BootstrapState::Blank, BootstrapState::Member) => return Err(Stop::Forgotten(from)),
             (BootstrapState::Blank, BootstrapState::NeverMember) => {
-                self.missing = 0;
+                self.is_newcomer = true;
                 return Ok(());
             }
             (_, BootstrapState::Member | BootstrapState::NeverMember) => return Ok(()),

@@ -6,6 +6,8 @@
 //! The check of a new [image](super::images) misses the entries after the mark, and a snapshot hides the mark. So a board with an
 //! image ID writes more marks while it is busy.
 
+use alloc::vec::Vec;
+
 use crate::store::Metadata;
 
 /// The shortest time between two writes.
@@ -21,19 +23,22 @@ const MAX_LAG: u64 = 8;
 pub(super) struct CommitMark {
     /// What is stored, or being stored.
     pub(super) metadata: Metadata,
-    /// Whether the stored mark has other [variants](super::variants), or is from another image. It must be replaced before a
-    /// command is stored, or the next boot could refuse this firmware.
+    /// Whether the stored mark is from another image. It must be replaced before a command is stored, or the next boot could
+    /// refuse this firmware.
     pub(super) is_outdated: bool,
+    /// A record of the [types](super::types), which is stored with the next mark.
+    pub(super) types: Option<Vec<u8>>,
     written_ms: u64,
     /// When the writes so far would have been made, at one per period.
     penalty_end_ms: u64,
 }
 
 impl CommitMark {
-    pub(super) fn new(metadata: Metadata, is_outdated: bool) -> Self {
+    pub(super) fn new(metadata: Metadata, types: Option<Vec<u8>>) -> Self {
         Self {
             metadata,
-            is_outdated,
+            is_outdated: types.is_some(),
+            types,
             written_ms: 0,
             penalty_end_ms: 0,
         }

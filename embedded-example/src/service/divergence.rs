@@ -5,7 +5,7 @@
 //!
 //! Only sums of the same index are comparable. So all boards take them at the same places: at each eighth entry, and in a pause.
 //!
-//! A verdict changes only the status: with two boards, or with a rebuilt majority, nobody can know which state is right.
+//! A verdict stops no board: with two boards, or with a rebuilt majority, nobody can know which state is right.
 
 use core::mem::replace;
 

@@ -26,10 +26,11 @@ pub(super) fn advise_erase(f: &mut fmt::Formatter<'_>) -> fmt::Result {
 }
 
 /// Ends a message about a firmware that would change the data.
-fn advise_previous_firmware(f: &mut fmt::Formatter<'_>) -> fmt::Result {
-    f.write_str(
-        ", which would change the data: install the previous firmware. Append new variants, and raise `VERSION` for new \
-         rules. Only if old commands may get new results, call `accept_changed_data()`",
+fn advise_previous_firmware(remedy: &str, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    write!(
+        f,
+        ", which would change the data: install the previous firmware. {remedy}. Only if old data may get a new meaning, call \
+         `accept_changed_data()`"
     )
 }
 
@@ -207,8 +208,9 @@ pub enum Stop {
         /// The version of this firmware.
         program: u32,
     },
-    /// The previous firmware had this variant of the command at another position, so the stored commands would change their
-    /// meaning. The data is unchanged. If they would not, see [`accept_changed_data`](super::Config::accept_changed_data).
+    /// The previous firmware had this field or variant at another position, or had a number with another encoding there. The text
+    /// is a place in the command or the state, such as `Vehicle::Car` or `Tariff.day_cents`. The data is unchanged, so install the
+    /// previous firmware. If the data would keep its meaning, see [`accept_changed_data`](super::Config::accept_changed_data).
     Reordered(&'static str),
     /// This firmware is [new to the board](crate::Board::image_id), and gets another state from the stored commands than the
     /// previous one. Either `apply` was edited, or the state depends on something else than the commands. The data is unchanged,
@@ -251,6 +253,8 @@ impl fmt::Display for Stop {
                  data, then erase and restart all boards: `format yes`{OR_TOOL}"
             ),
             Self::Open(error @ (OpenError::Blank | OpenError::Store(_))) => error.fmt(f),
+            #[cfg(not(feature = "old-stores"))]
+            Self::Open(error @ OpenError::OtherLayout) => error.fmt(f),
             Self::Open(error) => write!(f, "{error}{OR_TOOL}"),
             Self::Flash(error) => error.fmt(f),
             Self::Command(index) => {
@@ -264,13 +268,13 @@ impl fmt::Display for Stop {
                 )?;
                 advise_erase(f)
             }
-            Self::Reordered(name) => {
-                write!(f, "the command `{name}` has moved")?;
-                advise_previous_firmware(f)
+            Self::Reordered(place) => {
+                write!(f, "`{place}` has moved or has another type")?;
+                advise_previous_firmware("Only append variants, and convert a state in `upgrade`", f)
             }
             Self::Changed => {
                 f.write_str("`apply` is edited or not deterministic")?;
-                advise_previous_firmware(f)
+                advise_previous_firmware("Raise `VERSION` for new rules", f)
             }
             Self::Retired(version) => {
                 write!(

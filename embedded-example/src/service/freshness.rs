@@ -13,7 +13,7 @@ pub const STALE_MS: u64 = crate::watchdog::DEFAULT_STALE_MS;
 #[derive(Debug)]
 pub(super) struct Freshness {
     /// The maximum staleness.
-    stale_ms: u32,
+    pub(super) stale_ms: u32,
     /// The read in flight, and when it began.
     read: Option<(RequestId, u64)>,
     /// When the next read must begin.

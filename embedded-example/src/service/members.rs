@@ -25,7 +25,8 @@ pub struct Members {
     pub damaged: NodeSet,
     /// The members that had another state than this board after the same commands: their `apply` differs, or is not
     /// deterministic. Boards with an [image ID](crate::Board::image_id) and the same `VERSION` compare their states, at the
-    /// latest when writes pause. All boards keep working.
+    /// latest when writes pause. All boards keep working, and their LEDs blink slowly. But such a board has no
+    /// [current](super::View::current) state while its own timer is overdue by more than the maximum staleness.
     #[doc(alias = "diverged")]
     pub differing: NodeSet,
 }

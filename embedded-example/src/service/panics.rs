@@ -7,6 +7,7 @@
 //! | as leader, at a new command | The command does not enter the log. This board rejects it for a minute with `Error::Panicked`. A `write` at another board resends the command, so later leaders can restart once too |
 //! | at a committed command, in `wake`, or at a snapshot | The board halts apply: it votes and stores entries, but has no current state. Install corrected firmware; no data is lost. If only this board is affected, a later snapshot from the leader also recovers it |
 //! | while it copies a large state | The state counts as full, and commands are admitted unchecked until it has half that size |
+//! | while it [checks the types](super::types) of a new firmware | The board runs that firmware without this check |
 //! | anywhere else | The node starts again |
 //!
 //! A board does not skip a committed command, because a caller may already have its answer. After a power cycle, the board

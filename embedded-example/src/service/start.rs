@@ -15,7 +15,7 @@ use super::blank::wait_for_cluster;
 use super::commit_mark::CommitMark;
 use super::event_loop::{EventLoop, MAX_REQUESTS, NodeIo};
 use super::panics::guard;
-use super::{Config, Stop, images, variants};
+use super::{Config, Stop, images, types};
 use crate::board::{Board, FEED_MS, now_ms};
 use crate::flash::{Done, Job, Opened};
 use crate::identity::raft_id;
@@ -55,8 +55,8 @@ pub(super) async fn run_node<M: StateMachine, N: Network, B: Board>(
         Err(stop) => return stop,
     };
     loop {
-        let (mut engine, mut mark) = match start(&io, config, initial_cluster, snapshot_after).await
-        {
+        let started = start(&io, config, initial_cluster, snapshot_after, fatal.as_ref()).await;
+        let (mut engine, mut mark) = match started {
             Ok(started) => started,
             Err(stop) => return stop,
         };
@@ -64,7 +64,8 @@ pub(super) async fn run_node<M: StateMachine, N: Network, B: Board>(
             mark.metadata.record = None;
         } else if images::age(io.board, &mark.metadata) != Some(0) {
             mark.is_outdated = true;
-            let adopt = images::adopt(&io, config, &engine, &mut mark.metadata, fatal.is_some());
+            let has_crashed = !matches!(fatal, None | Some(Work::Types));
+            let adopt = images::adopt(&io, config, &engine, &mut mark.metadata, has_crashed);
             // Without `dyn`, the compiler would keep the code after an `await` even for a board without an image ID.
             let adopt: Pin<&mut dyn Future<Output = _>> = pin!(adopt);
             if let Err(stop) = adopt.await {
@@ -76,7 +77,7 @@ pub(super) async fn run_node<M: StateMachine, N: Network, B: Board>(
             Some(Work::State(index)) => admission.poison_index = Some(engine.halt_before(index)),
             Some(Work::DryRun(command)) => admission.poison_command = Some(command),
             Some(Work::Copy(len)) => admission.max_copy = len / 2,
-            None => {}
+            Some(Work::Types) | None => {}
         }
         let mut event_loop = EventLoop::new(&io, engine, mark, initial_cluster, admission, config);
         match outlined(pin!(event_loop.run())).await {
@@ -92,6 +93,7 @@ async fn start<M: StateMachine, N: Network, B: Board>(
     config: &Config,
     initial_cluster: u16,
     snapshot_after: u64,
+    fatal: Option<&Work>,
 ) -> Result<Started<M>, Stop> {
     loop {
         // To format or convert a store can take longer than the watchdog period.
@@ -112,7 +114,7 @@ async fn start<M: StateMachine, N: Network, B: Board>(
             Done::Opened(opened) => opened?,
             _ => continue,
         };
-        return restart(io.board, config, opened, snapshot_after);
+        return restart(io.board, config, opened, snapshot_after, fatal);
     }
 }
 
@@ -123,6 +125,7 @@ fn restart<M: StateMachine, B: Board>(
     config: &Config,
     opened: Opened<Payload>,
     snapshot_after: u64,
+    fatal: Option<&Work>,
 ) -> Result<Started<M>, Stop> {
     let id = raft_id(config.id, opened.metadata.identity.generation);
     let mut options = config.engine(id, opened.incarnation, MAX_REQUESTS + 1, REQUEST_MS);
@@ -133,11 +136,14 @@ fn restart<M: StateMachine, B: Board>(
     engine.set_commands_per_turn(COMMANDS_PER_TURN);
     let commit_index = LogIndex::new(opened.metadata.commit_index);
     engine.replica_mut().restore_commit_index(commit_index);
-    let names = variants::names::<M::Command>(config);
-    let has_variants = match variants::check(names, &opened.variants, engine.replica()) {
-        // An image that has run is never refused.
-        Err(_) if images::age(board, &opened.metadata).is_some() => false,
-        checked => checked?,
-    };
-    Ok((engine, CommitMark::new(opened.metadata, !has_variants)))
+    let is_new = images::age(board, &opened.metadata).is_none();
+    let types = types::adopt::<M, B>(
+        board,
+        config,
+        engine.replica(),
+        &opened.types,
+        is_new,
+        fatal,
+    )?;
+    Ok((engine, CommitMark::new(opened.metadata, types)))
 }

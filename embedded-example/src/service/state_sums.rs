@@ -17,6 +17,19 @@ impl<M: StateMachine, N: Network, B: Board> EventLoop<'_, M, N, B> {
             && self.admission.poison_index.is_none()
     }
 
+    /// Returns whether this board's state differs from a member's, and its timer is overdue by more than the maximum staleness.
+    /// Only the leader's timer appends an entry, so nothing else would end what this board's timer was meant to end.
+    ///
+    /// An overdue timer alone proves nothing: the clock of a leader that has restarted can be a minute behind this board's.
+    pub(super) fn has_missed_timer(&self, now_ms: u64) -> bool {
+        let is_overdue = |at_ms| {
+            self.engine.time_ms(now_ms).saturating_sub(at_ms) > self.freshness.stale_ms.into()
+        };
+        !self.divergence.differing.is_empty()
+            && self.has_sum()
+            && self.engine.machine().wakes_at().is_some_and(is_overdue)
+    }
+
     /// Renews this board's sum, and returns the members whose states differ. Call this in each turn, and twice a second with
     /// `is_tick`.
     pub(super) fn track_states(

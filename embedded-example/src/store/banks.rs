@@ -2,7 +2,7 @@
 //!
 //! | Sectors | Content |
 //! |---|---|
-//! | 1 | label: `raftbare`, the format 1, node ID, both sector counts, content, CRC-32 |
+//! | 1 | the [label](super::label) |
 //! | `log_sectors`, twice | banks: queues of sequential-storage. The newest complete bank is valid |
 //! | `snapshot_sectors`, twice | slots: the plain bytes of a snapshot |
 
@@ -11,49 +11,36 @@ use core::ops::Range;
 
 use embassy_futures::yield_now;
 use embedded_storage_async::nor_flash::NorFlash;
-use raftbare::NodeId;
-use raftbare::replica::{STATE_KEY, Stored};
+use raftbare::replica::{Payload, STATE_KEY, Stored};
 use sequential_storage::cache::Cache;
 use sequential_storage::queue::{QueueConfig, QueueStorage};
 
 use super::area::Area;
 use super::error::{OpenError, StoreError};
-use super::header::{self, Content, Owner, has_checksum, u32_at};
+use super::header::{self, Owner};
 use super::item::{Item, Kind, MAX_VALUE, PIECE};
 use super::ring::Ring;
 
-/// Returns whether the area has the earlier format.
-pub(super) async fn has_label<F: NorFlash>(
-    area: &mut Area<F>,
-    id: NodeId,
-    content: Content,
-) -> Result<bool, OpenError> {
-    let layout = area.layout;
-    let label = area.block(layout.start).await?;
-    if !(label.starts_with(b"raftbare\x01") && has_checksum(&label)) {
-        return Ok(false);
-    }
-    let [low, high, log, snapshot] = [9, 13, 17, 21].map(|at| u32_at(&label, at));
-    match NodeId::new(u64::from(high) << 32 | u64::from(low)) {
-        other if other != id => Err(OpenError::OtherNode(other)),
-        _ if (log, snapshot, label[25])
-            == (layout.log_sectors, layout.snapshot_sectors, content as u8) =>
-        {
-            Ok(true)
-        }
-        _ => Err(OpenError::OtherLayout),
-    }
+/// Converts the store, and returns its data.
+pub(super) async fn convert<F: NorFlash, P: Payload>(
+    ring: &mut Ring<F>,
+    owner: Owner,
+) -> Result<Stored<P>, OpenError> {
+    copy(ring, owner).await?;
+    let stored = ring.load().await?;
+    remove_label(&mut ring.area).await?;
+    Ok(stored)
 }
 
 /// Commits the migration. The label is zeroed, so that an earlier firmware does not take the area for blank.
-pub(super) async fn remove_label<F: NorFlash>(area: &mut Area<F>) -> Result<(), StoreError> {
+async fn remove_label<F: NorFlash>(area: &mut Area<F>) -> Result<(), StoreError> {
     area.erase(area.layout.start).await?;
     area.write(area.layout.start, &[0; header::LEN as usize])
         .await
 }
 
 /// Copies the data into a new ring, in the sectors that the old store does not need.
-pub(super) async fn copy<F: NorFlash>(ring: &mut Ring<F>, owner: Owner) -> Result<(), OpenError> {
+async fn copy<F: NorFlash>(ring: &mut Ring<F>, owner: Owner) -> Result<(), OpenError> {
     let layout = ring.area.layout;
     let sectors = |first, len| {
         layout.start + first * layout.sector_len..layout.start + (first + len) * layout.sector_len

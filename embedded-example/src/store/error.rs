@@ -92,7 +92,7 @@ pub enum OpenError {
     Foreign,
     /// This is the store of another node.
     OtherNode(NodeId),
-    /// The store has a different layout.
+    /// The store has a different layout. Or it is of version 0.1.3 or earlier, and the feature `old-stores` is off.
     OtherLayout,
     /// An item or a sector is damaged, in a way that a power cut does not explain.
     Damaged,
@@ -118,6 +118,12 @@ impl fmt::Display for OpenError {
             ),
             Self::Foreign => write!(f, "the flash area contains unknown data: check that no other firmware needs it; {ERASE}"),
             Self::OtherNode(id) => write!(f, "this is the store of node {id}: only if it is not a copy, and no other board is node {id}, set the node ID of this board to {id}; or, {ERASE}"),
+            #[cfg(not(feature = "old-stores"))]
+            Self::OtherLayout => f.write_str(
+                "this store has another layout: flash the image that made it. For a store of 0.1.3 or earlier, flash once with the \
+                 feature `old-stores`",
+            ),
+            #[cfg(feature = "old-stores")]
             Self::OtherLayout => write!(f, "this store has another layout: flash the image that made it; or, {ERASE}"),
             Self::Damaged => write!(f, "the store is damaged: {KEEP}, {REJOIN}"),
             Self::Snapshot => write!(f, "the snapshot is damaged, or from another firmware: {KEEP}, {REJOIN}"),

@@ -13,7 +13,7 @@ use crate::CRC;
 /// Maximum length of a value in bytes.
 pub(super) const MAX_VALUE: usize = 320;
 
-/// Number of snapshot bytes in one item, which then has at most 128 bytes.
+/// Number of bytes of a snapshot or a type record in one item. An item of a snapshot then has at most 128 bytes.
 pub(super) const PIECE: usize = 120;
 
 /// A buffer that fits any item.
@@ -35,9 +35,15 @@ pub(super) enum Kind {
     Truncate,
     /// Data of the node besides its replica. Only the newest item counts.
     Metadata,
+    /// A piece of the record of a service's types; the key counts the pieces.
+    ///
+    /// It is stored as a `Truncate` with the key's complement, which is beyond any log. So 0.1.13 passes over it, and a rollback
+    /// finds all data.
+    Types,
 }
 
 impl Kind {
+    /// The kinds in the flash, by their numbers.
     const ALL: [Self; 6] = [
         Self::Slot0,
         Self::Slot1,
@@ -72,8 +78,16 @@ impl<'a> Item<'a> {
         }
     }
 
+    /// Returns the kind and the key in the flash.
+    fn stored_as(&self) -> (Kind, u64) {
+        match self.kind {
+            Kind::Types => (Kind::Truncate, !self.key),
+            kind => (kind, self.key),
+        }
+    }
+
     fn key_len(&self) -> usize {
-        (self.key | 1).ilog2() as usize / 8 + 1
+        (self.stored_as().1 | 1).ilog2() as usize / 8 + 1
     }
 
     /// Returns the padded length in a flash with words of this size.
@@ -93,14 +107,14 @@ impl<'a> Item<'a> {
         word: usize,
         buffer: &'b mut Buffer,
     ) -> &'b [u8] {
-        let key_len = self.key_len();
+        let ((kind, key), key_len) = (self.stored_as(), self.key_len());
         let len = self.len(1) as usize;
         let start =
-            len | (key_len - 1) << 9 | (self.kind as usize) << 12 | usize::from(self.is_copy) << 15;
+            len | (key_len - 1) << 9 | (kind as usize) << 12 | usize::from(self.is_copy) << 15;
         let bytes = &mut buffer[..self.len(word) as usize];
         bytes.fill(0xff);
         bytes[..2].copy_from_slice(&start.to_le_bytes()[..2]);
-        bytes[2..][..key_len].copy_from_slice(&self.key.to_le_bytes()[..key_len]);
+        bytes[2..][..key_len].copy_from_slice(&key.to_le_bytes()[..key_len]);
         bytes[2 + key_len..len - 4].copy_from_slice(self.value);
         let crc = CRC.checksum(&bytes[..len - 4]) ^ sequence;
         bytes[len - 4..len].copy_from_slice(&crc.to_le_bytes());
@@ -111,12 +125,15 @@ impl<'a> Item<'a> {
         let (checked, crc) = bytes.split_last_chunk()?;
         let (&[_, bits], rest) = checked.split_first_chunk()?;
         let (key, value) = rest.split_at_checked(usize::from(bits >> 1 & 7) + 1)?;
-        let item = Self {
+        let mut item = Self {
             kind: *Kind::ALL.get(usize::from(bits >> 4 & 7))?,
             key: key.iter().rfold(0, |sum, &byte| sum << 8 | u64::from(byte)),
             value,
             is_copy: bits >> 7 == 1,
         };
+        if item.kind == Kind::Truncate && !item.key <= u8::MAX.into() {
+            (item.kind, item.key) = (Kind::Types, !item.key);
+        }
         (CRC.checksum(checked) ^ sequence == u32::from_le_bytes(*crc)).then_some(item)
     }
 }

@@ -10,14 +10,12 @@ use super::item::{BUFFER, Item, Kind};
 use super::ring::Ring;
 use crate::identity::Identity;
 
-/// Each variant of a command lengthens each commit mark by two bytes. Later variants are not recorded.
-pub(crate) const MAX_VARIANTS: usize = 32;
+/// The length of the identity and the two addresses.
+const HEAD: usize = Identity::LEN + 8;
 
-/// The position of their hashes in the value.
-const VARIANTS_AT: usize = Identity::LEN + 8;
-
-/// One item, whose key is the index. Its value has the identity, the start and the end address of the store's area, the
-/// hashes of the variants, and perhaps a record. Releases up to 0.1.12 write and read only the identity.
+/// One item, whose key is the index. Its value has the identity, the start and the end address of the store's area, and perhaps
+/// a record. Releases up to 0.1.12 write and read only the identity. Release 0.1.13 writes two bytes for each variant of the
+/// command before the record.
 #[derive(Clone, Copy)]
 pub(crate) struct Metadata {
     pub(crate) identity: Identity,
@@ -40,7 +38,7 @@ pub(crate) struct Record {
 }
 
 impl Record {
-    /// Whether there is a sum, then the version, the sum and the images. The length is odd, unlike that of the hashes.
+    /// Whether there is a sum, then the version, the sum and the images. The length is odd, unlike that of the variants.
     const LEN: usize = 1 + 4 + 4 + 8 * 2;
 
     pub(crate) fn decode(bytes: &RecordBytes) -> Self {
@@ -93,7 +91,7 @@ impl<F: NorFlash> Ring<F> {
 }
 
 impl<F: NorFlash> Store<F> {
-    /// Also returns the stored hashes of the variants. Precondition: the store is [settled](Self::settle).
+    /// Also returns the hashes of the variants, if 0.1.13 has stored any. Precondition: the store is [settled](Self::settle).
     pub(crate) async fn metadata(&mut self) -> Result<(Metadata, Vec<u8>), StoreError> {
         let Some(address) = self.ring.table.metadata else {
             return Ok((Identity::NONE.into(), Vec::new()));
@@ -101,7 +99,7 @@ impl<F: NorFlash> Store<F> {
         let mut buffer = BUFFER;
         let item = self.ring.area.known_item(address, &mut buffer).await?;
         let identity = item.value.first_chunk().ok_or(StoreError::Damaged)?;
-        let rest = item.value.get(VARIANTS_AT..).unwrap_or_default();
+        let rest = item.value.get(HEAD..).unwrap_or_default();
         let (variants, record) = match rest.split_last_chunk() {
             Some((variants, record)) if rest.len() % 2 == 1 => (variants, Some(*record)),
             _ => (rest, None),
@@ -124,13 +122,12 @@ impl<F: NorFlash> Store<F> {
         }
         let area = &self.ring.area.addresses;
         let area = [area.start, area.end].map(u32::to_le_bytes);
-        let mut value = [0; VARIANTS_AT + 2 * MAX_VARIANTS + Record::LEN];
-        let mut len = VARIANTS_AT + self.variants.len();
+        let mut value = [0; HEAD + Record::LEN];
+        let mut len = HEAD;
         value[..Identity::LEN].copy_from_slice(&metadata.identity.encode());
-        value[Identity::LEN..VARIANTS_AT].copy_from_slice(area.as_flattened());
-        value[VARIANTS_AT..len].copy_from_slice(&self.variants);
+        value[Identity::LEN..HEAD].copy_from_slice(area.as_flattened());
         if let Some(record) = &metadata.record {
-            value[len..][..Record::LEN].copy_from_slice(record);
+            value[HEAD..].copy_from_slice(record);
             len += Record::LEN;
         }
         let item = Item::new(Kind::Metadata, metadata.commit_index, &value[..len]);

@@ -20,7 +20,8 @@ impl<F: NorFlash> Ring<F> {
         self.table = Table::default();
         self.head = Header::default();
         self.phase = Phase::Unstarted;
-        self.skipped = Default::default();
+        #[cfg(feature = "old-stores")]
+        self.skipped.fill(0..0);
         self.last = None;
         self.is_damaged = false;
         self.go_before(self.area.layout.start);

@@ -9,7 +9,6 @@
 //! next head's header points to that sector, so a mount accepts the sector even if its own checksum fails.
 
 use alloc::vec::Vec;
-use core::ops::Range;
 
 use embassy_futures::yield_now;
 use embedded_storage_async::nor_flash::NorFlash;
@@ -28,7 +27,8 @@ pub(super) struct Ring<F> {
     pub(super) end: u32,
     pub(super) phase: Phase,
     /// Sectors that the ring skips while it migrates an earlier format. All three ranges are empty otherwise.
-    pub(super) skipped: [Range<u32>; 3],
+    #[cfg(feature = "old-stores")]
+    pub(super) skipped: [core::ops::Range<u32>; 3],
     /// Set from the mount until the next head begins.
     pub(super) last: Option<LastItem>,
     /// Whether a read has found damage since the mount, or since the last clean [scrub](super::scrub).
@@ -73,6 +73,7 @@ impl<F: NorFlash> Ring<F> {
             head: Header::default(),
             end: 0,
             phase: Phase::Unstarted,
+            #[cfg(feature = "old-stores")]
             skipped: Default::default(),
             last: None,
             is_damaged: false,
@@ -170,6 +171,7 @@ impl<F: NorFlash> Ring<F> {
             if sector == self.head.tail && self.phase != Phase::Unstarted {
                 break;
             }
+            #[cfg(feature = "old-stores")]
             if self.skipped.iter().any(|range| range.contains(&sector)) {
                 continue;
             }
@@ -217,11 +219,10 @@ impl<F: NorFlash> Ring<F> {
     /// address of the copies, and the new tail.
     async fn copy_oldest(&mut self, sector: u32, sequence: u32) -> Result<(u32, u32), StoreError> {
         let sector_len = self.area.layout.sector_len;
+        let reach = (1 + self.area.reserve()) * sector_len;
         // A migration has no space for copies. The skipped sectors become the reserve.
-        let reach = match self.skipped[0].is_empty() {
-            true => (1 + self.area.reserve()) * sector_len,
-            false => 0,
-        };
+        #[cfg(feature = "old-stores")]
+        let reach = if self.skipped[0].is_empty() { reach } else { 0 };
         let last = self.last.as_ref().map_or(self.end, |last| last.address);
         // Without a last item, the ring may be unstarted, and then its tail is outside the area.
         let has_last = self.last.is_some();

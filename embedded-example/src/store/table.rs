@@ -7,8 +7,8 @@ use super::item::{Item, Kind};
 
 #[derive(Debug, Default)]
 pub(super) struct Table {
-    /// One run for each kind before `Truncate`, indexed by the kind.
-    runs: [Run; 4],
+    /// One run for each kind but `Truncate` and `Metadata`.
+    runs: [Run; 5],
     /// The address of the newest [`Kind::Metadata`] item.
     pub(super) metadata: Option<u32>,
     /// The key of the newest [`Kind::State`] item.
@@ -23,16 +23,16 @@ impl Table {
             Kind::Metadata => self.metadata = Some(address),
             Kind::State => {
                 self.state = item.key;
-                self.runs[Kind::State as usize].put(0, address);
+                self.runs[run_of(Kind::State)].put(0, address);
                 self.keep(Kind::Record, item.key / 2 + 1..u64::MAX);
             }
-            kind => self.runs[kind as usize].put(item.key, address),
+            kind => self.runs[run_of(kind)].put(item.key, address),
         }
     }
 
     /// Forgets the items of this kind whose keys are outside the range.
     pub(super) fn keep(&mut self, kind: Kind, keys: Range<u64>) {
-        let run = &mut self.runs[kind as usize];
+        let run = &mut self.runs[run_of(kind)];
         while run.first < keys.start && run.addresses.pop_front().is_some() {
             run.first += 1;
         }
@@ -40,11 +40,11 @@ impl Table {
     }
 
     pub(super) fn keys(&self, kind: Kind) -> Range<u64> {
-        self.runs[kind as usize].keys()
+        self.runs[run_of(kind)].keys()
     }
 
     pub(super) fn address(&self, kind: Kind, key: u64) -> Option<u32> {
-        let run = &self.runs[kind as usize];
+        let run = &self.runs[run_of(kind)];
         let offset = usize::try_from(key.checked_sub(run.first)?).ok()?;
         run.addresses
             .get(offset)
@@ -66,6 +66,13 @@ impl Table {
 
     pub(super) fn spare_slot(&self) -> Kind {
         Kind::slot(!self.state)
+    }
+}
+
+fn run_of(kind: Kind) -> usize {
+    match kind {
+        Kind::Types => 4,
+        kind => kind as usize,
     }
 }
 

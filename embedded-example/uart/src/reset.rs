@@ -3,18 +3,34 @@
 //! `probe-rs run` halts at a HardFault with the outputs on, unless you pass `--no-catch-hardfault`.
 
 use core::fmt::Display;
+use core::mem::MaybeUninit;
 use core::panic::PanicInfo;
 
 use cortex_m_rt::{ExceptionFrame, exception};
 use embassy_rp::pac;
 use embassy_rp::peripherals::WATCHDOG;
 use embassy_rp::watchdog::Watchdog;
+use raftbare_embedded::Note;
 
 // Markers in the watchdog's scratch register 4, which survives a reset. A power cycle clears that register. So does the
 // boot ROM, when it lets the watchdog time out to start new firmware.
 const RUNNING: u32 = u32::from_be_bytes(*b"runs");
 const PANICKED: u32 = u32::from_be_bytes(*b"pani");
 const FAULTED: u32 = u32::from_be_bytes(*b"faul");
+
+/// What the node was doing with the application's code. A reset does not clear this section.
+#[unsafe(link_section = ".uninit.note")]
+static mut NOTE: MaybeUninit<Note> = MaybeUninit::uninit();
+
+pub fn leave_note(note: &Note) {
+    // SAFETY: only the node's task uses this memory.
+    unsafe { (&raw mut NOTE).cast::<Note>().write_volatile(*note) };
+}
+
+pub fn last_note() -> Note {
+    // SAFETY: as above, and any bytes are a `Note`.
+    unsafe { (&raw const NOTE).cast::<Note>().read_volatile() }
+}
 
 /// Returns the reason for this start. Call this once, before `embassy_rp::init` resets the UARTs.
 pub fn take_reason() -> &'static str {

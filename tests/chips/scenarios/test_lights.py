@@ -95,14 +95,17 @@ def test_the_lights_survive_a_failover_and_a_power_failure(lights: Lights) -> No
     lights.expect(is_on=True, seconds=10)
 
 
-def test_an_edited_apply_is_refused_and_the_previous_image_finds_the_data(lights: Lights) -> None:
+@pytest.mark.parametrize(
+    ("edit", "refusal"), [("edited", "`apply` is edited"), ("moved", "`Command::Toggle` has moved")]
+)
+def test_a_wrong_edit_is_refused_and_the_previous_image_finds_the_data(lights: Lights, edit: str, refusal: str) -> None:
     _, board, other = lights.roles()
     program = f"lights-{board.name}"
     lights.require(other, "toggle")
     lights.run(2)
-    board = lights.flash(board, f"{program}-edited")
+    board = lights.flash(board, f"{program}-{edit}")
     for _ in range(2):
-        lights.wait_for("the refusal", lambda: "`apply` is edited" in lights.ask(board, "get"))
+        lights.wait_for("the refusal", lambda: refusal in lights.ask(board, "get"))
         assert not board.drives_high(lights.led)
         lights.power_cycle(board)
     assert lights.require(other, "get") == "ok on"

@@ -9,8 +9,8 @@ D8 = 9
 
 
 class Pumps(Bench):
-    def __init__(self) -> None:
-        super().__init__(Nucleo, count=3, program="nucleo-pump")
+    def __init__(self, program: str = "nucleo-g474re-pump") -> None:
+        super().__init__(Nucleo, count=3, program=program)
         self.wire_ring()
         self.power_on(*self.boards)
 

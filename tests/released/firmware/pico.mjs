@@ -11,7 +11,7 @@ const load = (name) => import(pathToFileURL(join(emulator, "dist/src", name)));
 const { Cluster } = await load("cluster.js");
 const { pages } = await load("uf2.js");
 
-/** The pin of the pump, of the green light of a junction, of the alarm of a tank, and of the LED of `lights`. */
+/** The pin of the pump, of the green light of a junction, and of the alarm of a tank. */
 const OUTPUT = 15;
 /** The pin that measures the level of a tank. */
 const SENSOR = 26;
@@ -46,15 +46,6 @@ const checks = {
     const board = cluster.board(1);
     assert.equal(cluster.ask(board, "format yes"), "ok formatted");
     assert.match(cluster.ask(board, "status"), /^ok witness free/);
-  },
-  lights(cluster) {
-    const lit = () => cluster.boards.filter((board) => board.isHigh(OUTPUT)).length;
-    cluster.run(1000);
-    assert.equal(cluster.ask(cluster.board(1), "toggle"), "ok toggled");
-    cluster.until("all lights to go on", () => lit() === 3);
-    cluster.powerOff(cluster.board(1));
-    assert.equal(cluster.ask(cluster.board(2), "toggle"), "ok toggled");
-    cluster.until("all lights to go off", () => lit() === 0);
   },
 };
 

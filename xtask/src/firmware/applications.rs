@@ -5,7 +5,8 @@ use super::{
     build, emulate,
     libraries::Libraries,
     package::{
-        LIGHTS, MAIN, MANIFEST, Package, UART, board_directory, example_directory, script_of,
+        LIBRARY, LIGHTS, MAIN, MANIFEST, Package, UART, board_directory, example_directory,
+        script_of,
     },
 };
 use crate::util::{
@@ -36,7 +37,7 @@ const EXAMPLES: [&str; 3] = ["pump", "junction", "tank"];
 const TEST_FIRMWARE: [&str; 5] = ["handler", "faulty", "logged", "probed", "roomy"];
 /// The program in that directory with the manual's panic handler, which must fit a small chip.
 pub(super) const SMALL_SERVICE: &str = "small";
-/// `lights` with another `apply`.
+/// `pico-lights` with another `apply`.
 const EDITED: &str = "edited";
 /// The program in `tests/pico/firmware` whose heap leaves too little stack, and a part of the linker's message.
 const TOO_ROOMY: &str = "stackless";
@@ -68,7 +69,7 @@ pub(crate) fn images() -> Result<Vec<(&'static str, PathBuf)>> {
 }
 
 /// Builds one of these applications.
-pub(crate) fn image(name: &str) -> Result<PathBuf> {
+fn image(name: &str) -> Result<PathBuf> {
     let (mut cargo, binaries) = cargo_for("build", name)?;
     run(&mut cargo)?;
     let built = binaries.join(name);
@@ -202,21 +203,31 @@ fn cargo_for(subcommand: &str, name: &str) -> Result<(Command, PathBuf)> {
 
 /// Makes the package of an application. Returns the path of its manifest.
 pub(super) fn package(name: &str) -> Result<PathBuf> {
+    let test_firmware = root().join(format!("tests/pico/firmware/{name}.rs"));
     let package = match name {
         LIGHTS => Package::lights()?,
         UART => Package::uart()?,
-        EDITED => Package::lights()?.with_edited_apply(),
+        EDITED => {
+            let mut package = Package::lights()?;
+            package.copy(&board_directory(&board_name(LIGHTS)), LIBRARY)?;
+            package.with_edited_apply()
+        }
         _ if EXAMPLES.contains(&name) => {
             package_around(&board_directory(&board_name(name)).join(MAIN))?
         }
-        _ => package_around(&root().join(format!("tests/pico/firmware/{name}.rs")))?,
+        SMALL_SERVICE => package_around(&test_firmware)?.without_old_stores(find(BOARD)?),
+        _ => package_around(&test_firmware)?,
     };
     write(package, name, &root())
 }
 
 /// The package of `lights`, with another program.
 fn package_around(source: &Path) -> Result<Package> {
-    let mut package = Package::lights()?;
+    with_program(Package::lights()?, source)
+}
+
+/// Replaces the program of a package by an example.
+pub(super) fn with_program(mut package: Package, source: &Path) -> Result<Package> {
     let program = example(source)?;
     package.set_program(program.main);
     for module in program.modules {
@@ -262,7 +273,7 @@ fn example(source: &Path) -> Result<Program> {
 }
 
 /// Writes a package that depends on the libraries in `tree`. Returns the path of its manifest.
-fn write(mut package: Package, name: &str, tree: &Path) -> Result<PathBuf> {
+pub(super) fn write(mut package: Package, name: &str, tree: &Path) -> Result<PathBuf> {
     package.rename(name);
     package.write(&directory().join(name), &Libraries::Path(tree.to_owned()))
 }

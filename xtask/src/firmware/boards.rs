@@ -141,28 +141,28 @@ static BOARDS: [Board; 22] = [
     Board {
         name: "pico-lights",
         package: "pico-lights",
-        limits: Sizes::new(282_000, 78_800),
+        limits: Sizes::new(298_000, 78_800),
         ..PICO
     },
     Board {
         name: "pico-pump",
         package: "pico-pump",
         is_example: true,
-        limits: Sizes::new(289_200, 79_400),
+        limits: Sizes::new(303_000, 79_400),
         ..PICO
     },
     Board {
         name: "pico-junction",
         package: "pico-junction",
         is_example: true,
-        limits: Sizes::new(233_600, 70_500),
+        limits: Sizes::new(250_000, 70_500),
         ..PICO
     },
     Board {
         name: "pico-tank",
         package: "pico-tank",
         is_example: true,
-        limits: Sizes::new(232_400, 69_800),
+        limits: Sizes::new(250_000, 69_800),
         ..PICO
     },
     Board {
@@ -170,7 +170,7 @@ static BOARDS: [Board; 22] = [
         package: "pico-defmt",
         // Its manifest has this feature, too. Named here, it keeps the package out of the others' build.
         features: &["raftbare-embedded/defmt"],
-        limits: Sizes::new(251_500, 70_500),
+        limits: Sizes::new(267_000, 70_500),
         ..PICO
     },
     Board {
@@ -202,9 +202,9 @@ static BOARDS: [Board; 22] = [
     NUCLEO,
     NUCLEO.witness("nucleo-g474re-witness", Sizes::new(90_000, 68_500)),
     Board {
-        name: "nucleo-pump",
-        package: "nucleo-pump",
-        limits: Sizes::new(258_400, 77_300),
+        name: "nucleo-g474re-pump",
+        package: "nucleo-g474re-pump",
+        limits: Sizes::new(274_000, 77_300),
         ..NUCLEO
     },
 ];

@@ -43,7 +43,7 @@ const MODELLED: [&str; 5] = [
     ESP32.board,
     NRF52840.board,
     NUCLEO.board,
-    "nucleo-pump",
+    "nucleo-g474re-pump",
     PICO_2.board,
 ];
 
@@ -78,13 +78,14 @@ pub(crate) fn test_file(file: &str, programs: &Path) -> Result<()> {
         .env("RAFTBARE_FIRMWARE", programs))
 }
 
-/// Builds the package that `cargo xtask firmware new` writes, also with an edited `apply`. For the Nucleo, also builds it with the
+/// Builds the package that `cargo xtask firmware new` writes, also with two wrong edits. For the Nucleo, also builds it with the
 /// board crate's layout, and padded. For the ESP32-C3, also with a check of its allocator.
 fn build_lights(chip: &Chip) -> Result<()> {
     let board = boards::find(chip.board)?;
     let mut variants = vec![
         ("", Package::lights_for(board)?),
         ("-edited", Package::lights_for(board)?.with_edited_apply()),
+        ("-moved", Package::lights_for(board)?.with_moved_variant()),
     ];
     if chip.board == NUCLEO.board {
         let mut package = Package::lights_for(board)?;

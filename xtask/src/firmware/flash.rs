@@ -191,7 +191,7 @@ mod tests {
     fn only_the_runners_of_the_nucleo_and_the_dk_let_the_chip_reset() {
         const FLAGS: &str = " --no-catch-reset --no-catch-hardfault\"";
         for (packages, may_reset) in [
-            ("nucleo-g474re nucleo-pump nrf52840-dk", true),
+            ("nucleo-g474re nucleo-g474re-pump nrf52840-dk", true),
             ("pico pico2 pico-defmt pico-junction pico-pump", false),
             ("pico-tank ../lights ../uart", false),
         ] {

@@ -1,7 +1,7 @@
 //! Where a firmware package outside of this repository gets raftbare's libraries.
 
 use crate::util::process::{ask, program};
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 
@@ -34,6 +34,19 @@ impl Libraries {
         Ok(Self::Git { url, commit })
     }
 
+    /// The current commit of a checkout, in the repository at this URL.
+    pub(super) fn at(url: &str, checkout: &Path) -> Result<Self> {
+        ensure!(
+            url.contains("://"),
+            "cargo needs a URL with a scheme, which {url:?} lacks: write `USER@HOST:PATH` as `ssh://USER@HOST/PATH`, and begin a \
+             directory with `file://`"
+        );
+        let commit = current_commit(checkout)
+            .context("`--git` needs a commit, and git finds none in this checkout: run the command in a clone")?;
+        let url = url.to_owned();
+        Ok(Self::Git { url, commit })
+    }
+
     /// Makes the relative dependencies of an example's manifest point to these libraries.
     pub(super) fn resolve(&self, manifest: &str) -> Result<String> {
         let mut resolved = String::new();
@@ -51,10 +64,12 @@ impl Libraries {
 
     /// The keys of a dependency on the library in this directory of the repository.
     fn source_of(&self, directory: &str) -> Result<String> {
+        // TOML has the escapes of JSON.
         Ok(match self {
-            Self::Git { url, commit } => format!("git = \"{url}\", rev = \"{commit}\""),
+            Self::Git { url, commit } => {
+                format!("git = {}, rev = \"{commit}\"", serde_json::to_string(url)?)
+            }
             Self::Path(tree) => {
-                // TOML has the escapes of JSON.
                 let path = serde_json::to_string(as_text(&tree.join(directory))?)?;
                 format!("path = {path}")
             }

@@ -38,6 +38,11 @@ impl Board for Machine {
         board_common::heap_free()
     }
 
+    /// This machine runs only the settings firmware and the witness.
+    fn image_id(&self) -> Option<u32> {
+        None
+    }
+
     fn stack_free(&self) -> usize {
         board_common::stack_free()
     }

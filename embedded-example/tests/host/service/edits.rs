@@ -35,6 +35,8 @@ macro_rules! machine {
 mod apply;
 mod correct;
 mod divergence;
+mod timers;
+mod types;
 mod variants;
 
 /// Adds each command times `FACTOR`, which stands for an edit of `apply`.

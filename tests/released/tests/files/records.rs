@@ -103,6 +103,6 @@ fn a_board_refuses_a_firmware_whose_variants_have_moved() -> Result<()> {
 
     let _clock = CLOCK.lock();
     let booted = boot::<Swapped, _>(&mut flash()?, LAYOUT, NEW_IMAGE, async |_| Ok(()))?;
-    assert_eq!(booted, Err(Stop::Reordered("Discard")));
+    assert_eq!(booted, Err(Stop::Reordered("SwappedCommand::Deliver")));
     Ok(())
 }

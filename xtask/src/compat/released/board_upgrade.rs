@@ -20,6 +20,6 @@ pub(crate) fn test() -> Result<()> {
         .env("RAFTBARE_OLD_UF2", settings)
         .env("RAFTBARE_OLD_LIGHTS_UF2", lights)
         .env("RAFTBARE_UF2", firmware::image("pico")?)
-        .env("RAFTBARE_LIGHTS_UF2", firmware::application("lights")?)
+        .env("RAFTBARE_LIGHTS_UF2", firmware::image("pico-lights")?)
         .arg("dist/test/upgrade.js"))
 }

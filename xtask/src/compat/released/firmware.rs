@@ -24,30 +24,26 @@ use std::{
 
 const BOARDS: &str = "embedded-example/boards";
 
-/// The application of the tutorial.
-const LIGHTS: &str = "lights";
 /// The package for the Pico that uses no board crate.
 const UART: &str = "uart";
 
-/// The programs for the Pico. The Pico 2 has the same sources.
-const PICO: [Firmware; 6] = [
+/// The programs for the Pico. The Pico 2 has the same sources. The step `released-new` covers `lights`.
+const PICO: [Firmware; 5] = [
     Firmware::main("pico"),
     Firmware::witness("pico"),
     Firmware::main("pico-pump"),
     Firmware::main("pico-junction"),
     Firmware::main("pico-tank"),
-    Firmware::main(LIGHTS),
 ];
 
 /// The programs that are only type-checked, on the libraries of the board that has the name of their package.
-const CHECKED: [Firmware; 9] = [
+const CHECKED: [Firmware; 8] = [
     Firmware::main("esp32-c3"),
     Firmware::witness("esp32-c3"),
     Firmware::main("nrf52840-dk"),
     Firmware::witness("nrf52840-dk"),
     Firmware::main("nucleo-g474re"),
     Firmware::witness("nucleo-g474re"),
-    Firmware::main("nucleo-pump"),
     Firmware::main("pico-defmt"),
     // It runs the same library code as the witness for the Pico.
     Firmware::witness("qemu-mps2"),
@@ -147,7 +143,7 @@ impl Firmware {
 
     fn directory(self) -> String {
         match self.package {
-            LIGHTS | UART => format!("embedded-example/{}", self.package),
+            UART => format!("embedded-example/{}", self.package),
             package => format!("{BOARDS}/{package}"),
         }
     }

@@ -1,11 +1,11 @@
-//! The packages that `cargo xtask firmware new` of the last release writes, on today's libraries.
+//! The packages that `cargo xtask firmware new` of the last release writes, and its pump for the Nucleo, on today's libraries.
 
 use super::{
     sources::{change, emptied, read},
     versions::NEWEST,
 };
 use crate::{
-    firmware::{NEW_CHOICES, build_new, chips, convert},
+    firmware::{NEW_CHOICES, build_new, chips, convert, nucleo_pump_of},
     util::process::{cargo, program, root, run, target_dir},
 };
 use anyhow::{Context, Result};
@@ -60,7 +60,15 @@ pub(crate) fn test() -> Result<()> {
             upgrade(&package)?;
         }
     }
-    Ok(())
+    upgrade_pump(&tree, &emptied(scratch.join("nucleo-pump"))?)
+}
+
+/// This pump has only 256 KiB for its program, because its store fills the other bank.
+fn upgrade_pump(tree: &Path, directory: &Path) -> Result<()> {
+    let [released, upgraded] = nucleo_pump_of(tree)?;
+    fs::copy(released, directory.join("released.elf"))?;
+    fs::copy(upgraded, directory.join("upgraded.elf"))?;
+    chips::test_file("scenarios/released_pump.py", directory)
 }
 
 /// The path as a manifest has it, without the quotes.

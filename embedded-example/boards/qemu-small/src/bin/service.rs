@@ -54,6 +54,10 @@ static POWER_CUT: Signal<CriticalSectionRawMutex, ()> = Signal::new();
 struct Chip;
 
 impl Board for Chip {
+    fn image_id(&self) -> Option<u32> {
+        None
+    }
+
     fn heap_free(&self) -> usize {
         heap_free()
     }
@@ -62,6 +66,10 @@ impl Board for Chip {
 struct Other;
 
 impl Board for Other {
+    fn image_id(&self) -> Option<u32> {
+        None
+    }
+
     fn heap_free(&self) -> usize {
         usize::MAX
     }

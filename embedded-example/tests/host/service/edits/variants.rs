@@ -57,10 +57,10 @@ fn closed_valve(build: Option<u32>, cycles: usize) -> Bench {
 fn a_moved_variant_is_refused_and_the_previous_firmware_finds_the_data() {
     for (build, cycles) in [(None, 1), (None, 100), (Some(0), 1), (Some(0), 32)] {
         let bench = &mut closed_valve(build, cycles);
-        assert_eq!(inserted::run(bench, 0), moved("Open"));
-        assert_eq!(inserted_v1::run(bench, 0), moved("Open"));
-        assert_eq!(between_v1::run(bench, 0), moved("Close"));
-        assert_eq!(swapped_v1::run(bench, 0), moved("Close"));
+        assert_eq!(inserted::run(bench, 0), moved("Command::Open"));
+        assert_eq!(inserted_v1::run(bench, 0), moved("Command::Open"));
+        assert_eq!(between_v1::run(bench, 0), moved("Command::Close"));
+        assert_eq!(swapped_v1::run(bench, 0), moved("Command::Open"));
         bench.run(2_000);
         assert_eq!(first::run(bench, 0), Ok(false));
     }
@@ -94,7 +94,7 @@ fn an_insert_before_any_command_boots_also_after_an_early_power_cut() {
 fn one_firmware_can_accept_a_reused_name() {
     for next in [first::run, reused_otherwise::run] {
         let bench = &mut closed_valve(None, 1);
-        assert_eq!(reused_otherwise::run(bench, 0), moved("Open"));
+        assert_eq!(reused_otherwise::run(bench, 0), moved("Command::Open"));
         bench.cluster.configure = Config::accept_changed_data;
         assert_eq!(reused_otherwise::run(bench, 1), Ok(false));
         bench.cluster.configure = |config| config;
@@ -110,7 +110,7 @@ fn an_image_that_has_run_may_return_with_its_order() {
     assert_eq!(reused_otherwise::run(bench, 0), Ok(false));
     bench.cluster.configure = |config| config;
     assert_eq!(reused_otherwise::run(bench.rebuild(), 0), Ok(false));
-    assert_eq!(first::run(bench, 0), moved("Open"));
+    assert_eq!(first::run(bench, 0), moved("Command::Open"));
     bench.build = Some(0);
     assert_eq!(first::run(bench, 0), Ok(false));
 }
@@ -149,7 +149,7 @@ fn an_insert_with_a_correct_upgrade_stops_at_the_first_board() {
     let old = bench.flash_all::<House>()[0];
     bench.write(old, [Old::Temperature(20), Old::Humidity(60)]);
     let edited = bench.flash::<Second>(3);
-    assert_eq!(bench.read(edited, |_| ()), moved("Humidity"));
+    assert_eq!(bench.read(edited, |_| ()), moved("New::Humidity"));
     bench.write(old, [Old::Temperature(21)]);
     let previous = bench.flash::<House>(3);
     assert_eq!(bench.read(previous, |house| house.0), Ok(60));

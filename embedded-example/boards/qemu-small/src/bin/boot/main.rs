@@ -45,8 +45,8 @@ trait Firmware {
     fn fill(&mut self, machine: &mut Machine);
     /// Sets the counter, and waits for the commit.
     fn write(&mut self, machine: &mut Machine, counter: u32);
-    /// Appends the same command to the log, and does not wait.
-    fn submit(&mut self, machine: &mut Machine, counter: u32);
+    /// Appends the same command to the log, and does not wait. Returns `false` if the node is too busy for that.
+    fn submit(&mut self, machine: &mut Machine, counter: u32) -> bool;
     /// Checks that the state is complete, and returns the counter.
     fn read(&mut self, machine: &mut Machine) -> u32;
     /// Clears the memory that a power cut clears outside of the tasks.
@@ -57,6 +57,10 @@ trait Firmware {
 struct Chip(u8);
 
 impl Board for Chip {
+    fn image_id(&self) -> Option<u32> {
+        None
+    }
+
     fn heap_free(&self) -> usize {
         match self.0 {
             1 => heap_free(),
@@ -145,8 +149,13 @@ impl<F: Firmware> Run<'_, F> {
             self.boot(counter);
             // Only uncommitted entries take the log beyond the next snapshot, up to its limit.
             self.machine.replace_others(Vec::new);
-            let last = counter + OPTIONS.max_uncommitted as u32;
-            (counter + 1..=last).for_each(|number| self.firmware.submit(self.machine, number));
+            let limit = counter + OPTIONS.max_uncommitted as u32;
+            let mut last = counter;
+            while last < limit && self.firmware.submit(self.machine, last + 1) {
+                last += 1;
+            }
+            // With a full state in the smallest heap, the last ones can meet the reserve.
+            assert!(last + 2 >= limit, "{} writes were refused", limit - last);
             self.power_off();
             self.boot(last);
             self.power_off();

@@ -5,6 +5,7 @@ use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::pin::pin;
+use core::task::Poll;
 
 use embassy_futures::poll_once;
 use embassy_futures::select::select;
@@ -98,10 +99,11 @@ impl Firmware for NotesFirmware {
         assert_eq!(machine.wait(pin!(write)), Ok(()));
     }
 
-    fn submit(&mut self, machine: &mut Machine, counter: u32) {
+    fn submit(&mut self, machine: &mut Machine, counter: u32) -> bool {
         let mut write = pin!(self.service.write(Command::set(counter)));
         assert!(poll_once(write.as_mut()).is_pending());
         machine.run(2);
+        poll_once(write) != Poll::Ready(Err(Error::Busy))
     }
 
     fn read(&mut self, machine: &mut Machine) -> u32 {

@@ -109,9 +109,10 @@ impl Firmware for SettingsFirmware {
         ask(machine, format_args!("{}", Put(0, counter)));
     }
 
-    fn submit(&mut self, machine: &mut Machine, counter: u32) {
+    fn submit(&mut self, machine: &mut Machine, counter: u32) -> bool {
         send(1, format_args!("{}", Put(0, counter)));
         machine.run(ANSWER_MS + 1);
+        true
     }
 
     fn read(&mut self, machine: &mut Machine) -> u32 {
