@@ -97,7 +97,7 @@ const ESP: Board = Board {
     chip: Some("esp32c3"),
     code: (0x4000_0000, 0x4280_0000),
     format: Some(ImageFormat::Elf),
-    limits: Sizes::new(268_600, 73_000),
+    limits: Sizes::new(282_000, 73_000),
 };
 
 const NRF: Board = Board {
@@ -204,7 +204,7 @@ static BOARDS: [Board; 22] = [
     Board {
         name: "nucleo-g474re-pump",
         package: "nucleo-g474re-pump",
-        limits: Sizes::new(274_000, 77_300),
+        limits: Sizes::new(277_800, 77_300),
         ..NUCLEO
     },
 ];
