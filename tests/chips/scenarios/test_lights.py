@@ -209,7 +209,7 @@ def test_nucleos_keep_their_data_if_they_change_their_layout_one_at_a_time() -> 
 
 
 def test_nucleos_open_the_stores_of_0_1_11() -> None:
-    lights = Lights(Nucleo)
+    lights = Lights(Nucleo, "-released-command")
     for board in lights.boards:
         board.power_off()
         store = (RELEASED / f"0.1.11/nucleos/lights.{board.node_id}.bin.gz").read_bytes()

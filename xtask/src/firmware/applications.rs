@@ -5,8 +5,7 @@ use super::{
     build, emulate,
     libraries::Libraries,
     package::{
-        LIBRARY, LIGHTS, MAIN, MANIFEST, Package, UART, board_directory, example_directory,
-        script_of,
+        LIGHTS, MAIN, MANIFEST, Package, UART, board_directory, example_directory, script_of,
     },
 };
 use crate::util::{
@@ -207,11 +206,9 @@ pub(super) fn package(name: &str) -> Result<PathBuf> {
     let package = match name {
         LIGHTS => Package::lights()?,
         UART => Package::uart()?,
-        EDITED => {
-            let mut package = Package::lights()?;
-            package.copy(&board_directory(&board_name(LIGHTS)), LIBRARY)?;
-            package.with_edited_apply()
-        }
+        EDITED => Package::lights()?
+            .with_released_command()?
+            .with_edited_apply(),
         _ if EXAMPLES.contains(&name) => {
             package_around(&board_directory(&board_name(name)).join(MAIN))?
         }

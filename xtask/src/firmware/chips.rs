@@ -79,7 +79,7 @@ pub(crate) fn test_file(file: &str, programs: &Path) -> Result<()> {
 }
 
 /// Builds the package that `cargo xtask firmware new` writes, also with two wrong edits. For the Nucleo, also builds it with the
-/// board crate's layout, and padded. For the ESP32-C3, also with a check of its allocator.
+/// board crate's layout, padded, and with the released command. For the ESP32-C3, also with a check of its allocator.
 fn build_lights(chip: &Chip) -> Result<()> {
     let board = boards::find(chip.board)?;
     let mut variants = vec![
@@ -94,6 +94,8 @@ fn build_lights(chip: &Chip) -> Result<()> {
         let mut package = Package::lights_for(board)?;
         package.edit(MEMORY_MAP, |map| format!("{map}{PADDING}"));
         variants.push(("-padded", package));
+        let package = Package::lights_for(board)?.with_released_command()?;
+        variants.push(("-released-command", package));
     }
     if chip.board == ESP32.board {
         variants.push(("-spare", with_check_of_spare_heap(board)?));

@@ -45,6 +45,9 @@ pub(crate) fn test() -> Result<()> {
         let line = example.lines().find(|line| line.starts_with("name = "));
         let line = line.context("the package has no name")?;
         change(&manifest, line, &format!("name = \"{name}\""))?;
+        // The program imports its library by the old name.
+        let library = format!("\n[lib]\n{}\n", line.replace('-', "_"));
+        fs::write(&manifest, read(&manifest)? + &library)?;
 
         let build_as = |file| -> Result<()> {
             fs::copy(build_new(choice, &manifest, &name)?, package.join(file))?;
