@@ -218,6 +218,16 @@ impl MessageSeqNo {
     }
 }
 
+/// Returns the place of the item with this node ID in a list that is sorted by it.
+#[inline]
+pub(crate) fn place_of<T>(list: &[T], id: NodeId, id_of: impl Fn(&T) -> NodeId) -> Option<usize> {
+    // A scan is faster for the usual cluster, and is less code for a board.
+    match cfg!(target_os = "none") || list.len() <= 8 {
+        true => list.iter().position(|item| id_of(item) == id),
+        false => list.binary_search_by_key(&id, id_of).ok(),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -42,6 +42,7 @@
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
+use crate::ids::place_of;
 use crate::quorum::{MatchIndexes, is_majority};
 use crate::{ClusterConfig, Log, LogEntries, LogIndex, LogPosition, MessageSeqNo, NodeId};
 
@@ -189,17 +190,18 @@ impl LeaderState {
 
     /// §8: returns whether a majority, including the leader itself, has answered a call with this sequence number or a
     /// higher one.
-    pub(crate) fn is_answered_by_majority(
-        &self,
-        config: &ClusterConfig,
-        seqno: MessageSeqNo,
-    ) -> bool {
-        is_majority(config, &|id| {
-            id == self.id
-                || self.follower(id).is_some_and(|follower| {
-                    follower.has_answered && follower.answered_seqno >= seqno
-                })
-        })
+    pub(crate) fn is_answered_by_majority(&self, seqno: MessageSeqNo) -> bool {
+        let is_majority_of = |voters: &MatchIndexes, is_voter: fn(&Follower) -> bool| {
+            let has_answered =
+                |follower: &&Follower| follower.has_answered && follower.answered_seqno >= seqno;
+            let answered = self.followers.iter().filter(has_answered);
+            voters.is_majority_with_leader(answered.filter(|follower| is_voter(follower)).count())
+        };
+        is_majority_of(&self.voters, |follower| follower.is_voter)
+            && self
+                .new_voters
+                .as_ref()
+                .is_none_or(|voters| is_majority_of(voters, |follower| follower.is_new_voter))
     }
 
     /// §6: returns whether this leader can assume that it still leads, so that a vote request is disruptive: a voter
@@ -218,13 +220,8 @@ impl LeaderState {
 
     /// thesis §6.2: counts the leader's timeouts since a majority (§6: both majorities) last answered a call. A timeout
     /// counts only if something was sent since the one before: `has_sent`.
-    pub(crate) fn check_quorum(
-        &mut self,
-        config: &ClusterConfig,
-        last_seqno: MessageSeqNo,
-        has_sent: bool,
-    ) -> u8 {
-        if self.is_answered_by_majority(config, self.quorum_seqno.next()) {
+    pub(crate) fn check_quorum(&mut self, last_seqno: MessageSeqNo, has_sent: bool) -> u8 {
+        if self.is_answered_by_majority(self.quorum_seqno.next()) {
             self.quorum_seqno = last_seqno;
             self.timeouts_without_quorum = 0;
         } else if has_sent {
@@ -354,6 +351,15 @@ impl LeaderState {
             .needed_repair(seqno, position, entries, &self.calls, conflict)
     }
 
+    /// Returns whether a follower that replies with this position is excluded, or may have to be. Bare metal has no flash
+    /// for this shortcut.
+    pub(crate) fn is_suspect(&self, id: NodeId, position: LogPosition) -> bool {
+        cfg!(target_os = "none")
+            || self.follower(id).is_some_and(|follower| {
+                follower.has_lost_data || position.index < follower.match_index
+            })
+    }
+
     /// thesis §3.8: returns whether the reply proves that its sender has lost entries which it had acknowledged. If so,
     /// this leader forgets its acknowledgements and excludes it from now on.
     pub(crate) fn record_lost_data(
@@ -404,9 +410,41 @@ impl LeaderState {
         self.followers.get_mut(place)
     }
 
+    #[inline]
     fn place_of(&self, id: NodeId) -> Option<usize> {
-        self.followers
-            .binary_search_by_key(&id, |follower| follower.id)
-            .ok()
+        place_of(&self.followers, id, |follower| follower.id)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Four nodes, each in any subset of the voters, the new voters and the learners. Node 0 leads.
+    #[test]
+    fn section_8_the_answers_are_counted_as_any_other_majority() {
+        let has = |bits: u32, id: NodeId| bits >> id.get() & 1 == 1;
+        let set = |bits| {
+            (0..4)
+                .map(NodeId::new)
+                .filter(|&id| has(bits, id))
+                .collect()
+        };
+        for code in 0..1 << 12 {
+            let config = ClusterConfig {
+                voters: set(code),
+                new_voters: set(code >> 4),
+                non_voters: set(code >> 8),
+            };
+            let (id, seqno) = (NodeId::new(0), MessageSeqNo::new(1));
+            let mut leader = LeaderState::new(id, LogIndex::ZERO, &config, seqno);
+            for answers in (1..16).step_by(2) {
+                for follower in &mut leader.followers {
+                    follower.has_answered = has(answers, follower.id);
+                }
+                let expected = is_majority(&config, &|id| has(answers, id));
+                assert_eq!(leader.is_answered_by_majority(seqno), expected, "{config}");
+            }
+        }
     }
 }

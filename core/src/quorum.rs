@@ -104,6 +104,12 @@ impl MatchIndexes {
         }
     }
 
+    /// Returns whether so many followers of this set, and the leader if it belongs to the set, are a majority.
+    pub(crate) fn is_majority_with_leader(&self, followers: usize) -> bool {
+        let leader = usize::from(self.leader_counts);
+        followers.saturating_add(leader) > self.others.len().saturating_add(leader) / 2
+    }
+
     /// The highest index on a majority, with the leader itself at `leader_index`.
     pub(crate) fn majority_index(&self, leader_index: LogIndex) -> LogIndex {
         let voters = self

@@ -224,7 +224,10 @@ impl Node {
         header: MessageHeader,
         last_position: LogPosition,
     ) {
-        if self.options.refuses_lost_tail && self.exclude_after_data_loss(header, last_position) {
+        if self.options.refuses_lost_tail
+            && matches!(&self.role, RoleState::Leader(leader) if leader.is_suspect(header.from, last_position))
+            && self.exclude_after_data_loss(header, last_position)
+        {
             return;
         }
         let RoleState::Leader(leader) = &mut self.role else {
@@ -379,8 +382,7 @@ impl Node {
             return true;
         };
         let has_sent = self.actions.broadcast_message.is_none();
-        let config = self.log.latest_config();
-        leader.check_quorum(config, self.seqno, has_sent) < stable.most_silent_timeouts()
+        leader.check_quorum(self.seqno, has_sent) < stable.most_silent_timeouts()
     }
 
     /// Ensures that there is a pending broadcast with the current commit index. It ends at `prev`, the end of the log

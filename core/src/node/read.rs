@@ -57,8 +57,7 @@ impl Node {
         };
         if token.term != self.current_term {
             ReadStatus::Lost
-        } else if self.commit_index() >= token.index
-            && leader.is_answered_by_majority(self.config(), token.seqno)
+        } else if self.commit_index() >= token.index && leader.is_answered_by_majority(token.seqno)
         {
             ReadStatus::Ready(token.index)
         } else {

@@ -4,6 +4,7 @@
 
 use alloc::vec::Vec;
 
+use crate::ids::place_of;
 use crate::{LogIndex, MessageSeqNo, Node, NodeId};
 
 /// The liveness of the other members, sampled at each timeout of the leader. A timeout in another role clears it.
@@ -132,10 +133,7 @@ impl Contacts {
     }
 
     fn contact(&self, id: NodeId) -> Option<&Contact> {
-        let slot = self
-            .contacts
-            .binary_search_by_key(&id, |contact| contact.id)
-            .ok()?;
+        let slot = place_of(&self.contacts, id, |contact| contact.id)?;
         self.contacts.get(slot)
     }
 }

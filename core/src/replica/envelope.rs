@@ -259,11 +259,10 @@ pub(crate) fn fitting_entries<P: Payload>(
     Some(size.entries)
 }
 
-/// The message with the first `len` of its entries.
+/// Keeps the first `len` entries of a message.
 #[inline]
-pub(crate) fn cut(mut message: Message, len: usize) -> Message {
-    if let Message::AppendEntriesCall { entries, .. } = &mut message {
+pub(crate) fn cut(message: &mut Message, len: usize) {
+    if let Message::AppendEntriesCall { entries, .. } = message {
         entries.truncate(len);
     }
-    message
 }

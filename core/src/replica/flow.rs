@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 
 use super::catch_up::CatchUp;
 use super::window::Window;
+use crate::ids::place_of;
 use crate::{LogEntries, LogIndex, MessageSeqNo, NodeId, Term};
 
 /// Flow control for the followers of one term of leadership.
@@ -30,8 +31,8 @@ pub(crate) struct Flows {
 /// Only a replicating follower gets the entries of a broadcast. Invariant: heartbeats and probes pass in every state, so the
 /// node always gets the reply that starts a repair.
 #[derive(Debug, Clone)]
-struct Flow {
-    id: NodeId,
+pub(crate) struct Flow {
+    pub(crate) id: NodeId,
     /// The last entry that was sent without a gap. The follower would reject a call that starts later. `None`: not known yet.
     sent_index: Option<LogIndex>,
     /// The sequence numbers of the unanswered calls with entries, oldest first.
@@ -121,42 +122,10 @@ impl Flows {
         self.flows.retain(|flow| is_peer(flow.id));
     }
 
-    /// The follower after `id`, in the order of node IDs.
+    /// The flow at this place in the order of node IDs.
     #[inline]
-    pub(crate) fn next_after(&self, id: Option<NodeId>) -> Option<NodeId> {
-        let slot = self.flows.partition_point(|flow| Some(flow.id) <= id);
-        self.flows.get(slot).map(|flow| flow.id)
-    }
-
-    /// Decides and records how much of a broadcast this follower gets, if `fitting` of its entries fit into a message.
-    #[inline]
-    pub(crate) fn admit_broadcast(
-        &mut self,
-        to: NodeId,
-        seqno: MessageSeqNo,
-        entries: &LogEntries,
-        fitting: usize,
-        max_in_flight: usize,
-    ) -> Admission {
-        let Some(flow) = self.flow_mut(to) else {
-            return Admission::Send(fitting);
-        };
-        if entries.is_empty() {
-            return Admission::Send(0);
-        }
-        let prev = entries.prev_position().index;
-        let is_gap = flow.sent_index.is_some_and(|sent| sent < prev);
-        if is_gap || flow.in_flight.len() >= max_in_flight.clamp(1, flow.in_flight.capacity()) {
-            let is_probe_due = flow.withheld == 0;
-            flow.withheld = flow.withheld.wrapping_add(1) % Self::PROBE_EVERY;
-            return if is_probe_due {
-                Admission::Send(0)
-            } else {
-                Admission::Skip
-            };
-        }
-        flow.record_entries(seqno, entries, fitting);
-        Admission::Send(fitting)
+    pub(crate) fn nth(&mut self, place: usize) -> Option<&mut Flow> {
+        self.flows.get_mut(place)
     }
 
     /// Records a call to one follower, the first `len` of its entries. Returns whether to send it.
@@ -269,7 +238,7 @@ impl Flows {
     }
 
     pub(crate) fn catch_up(&self, id: NodeId) -> Option<&CatchUp> {
-        let slot = self.flows.binary_search_by_key(&id, |flow| flow.id).ok()?;
+        let slot = place_of(&self.flows, id, |flow| flow.id)?;
         self.flows.get(slot).map(|flow| &flow.catch_up)
     }
 
@@ -279,7 +248,7 @@ impl Flows {
 
     #[cfg_attr(not(target_os = "none"), inline)]
     fn flow_mut(&mut self, id: NodeId) -> Option<&mut Flow> {
-        let slot = self.flows.binary_search_by_key(&id, |flow| flow.id).ok()?;
+        let slot = place_of(&self.flows, id, |flow| flow.id)?;
         self.flows.get_mut(slot)
     }
 }
@@ -302,6 +271,33 @@ impl Flow {
             silent_timeouts: 0,
             catch_up: CatchUp::NEW,
         }
+    }
+
+    /// Decides and records how much of a broadcast this follower gets, if `fitting` of its entries fit into a message.
+    #[inline]
+    pub(crate) fn admit_broadcast(
+        &mut self,
+        seqno: MessageSeqNo,
+        entries: &LogEntries,
+        fitting: usize,
+        max_in_flight: usize,
+    ) -> Admission {
+        if entries.is_empty() {
+            return Admission::Send(0);
+        }
+        let prev = entries.prev_position().index;
+        let is_gap = self.sent_index.is_some_and(|sent| sent < prev);
+        if is_gap || self.in_flight.len() >= max_in_flight.clamp(1, self.in_flight.capacity()) {
+            let is_probe_due = self.withheld == 0;
+            self.withheld = self.withheld.wrapping_add(1) % Flows::PROBE_EVERY;
+            return if is_probe_due {
+                Admission::Send(0)
+            } else {
+                Admission::Skip
+            };
+        }
+        self.record_entries(seqno, entries, fitting);
+        Admission::Send(fitting)
     }
 
     /// Returns whether one more call may follow those in flight. A probe or a retransmission needs its reply first.
@@ -352,6 +348,7 @@ impl Flow {
         true
     }
 
+    #[inline]
     fn record_entries(&mut self, seqno: MessageSeqNo, entries: &LogEntries, len: usize) {
         self.sent_index = Some(entries.prev_position().index.plus(len));
         self.withheld = 0;
@@ -392,7 +389,7 @@ mod tests {
         };
         let entries = LogEntries::from_iter(prev, [LogEntry::Command]);
         let seqno = MessageSeqNo::new(number);
-        flows.admit_broadcast(NodeId::new(2), seqno, &entries, 1, MAX_IN_FLIGHT)
+        flows.flows[0].admit_broadcast(seqno, &entries, 1, MAX_IN_FLIGHT)
     }
 
     fn reply(flows: &mut Flows, term: u64, number: u64) {

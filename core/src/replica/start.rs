@@ -110,7 +110,6 @@ impl<P: Payload> Replica<P> {
             output: OutputState {
                 options,
                 outbox: Outbox::default(),
-                broadcast_to: None,
                 flows: Flows::default(),
                 witnesses: Witnesses::default(),
                 snapshot,

@@ -48,18 +48,22 @@ impl<P: Payload> Replica<P> {
             true => self.take_rare_parts(),
             false => None,
         };
+        if !self.is_asynchronous() {
+            self.continue_repairs();
+        }
+        // Each turn ends with a call that finds nothing, so this test precedes all moves.
+        if rare.is_none() && !self.has_work() {
+            return None;
+        }
         let store = rare.as_ref().map_or(Store::Writing, |rare| rare.store);
         let append = self.take_append(store != Store::Installing);
         if !self.is_asynchronous() {
             self.output.outbox.chunk_reply = None;
             self.take_messages();
-        }
-        let is_needed = rare.is_some()
-            || append.is_some()
-            || !self.node.actions().is_empty()
-            || self.output.has_outputs(&self.node);
-        if !is_needed {
-            return None;
+            // The only work can have been messages that were not taken, and are dropped now.
+            if rare.is_none() && append.is_none() && !self.has_work() {
+                return None;
+            }
         }
         let mut payloads = core::mem::take(&mut self.spare_payloads);
         if let Some(append) = &append {
@@ -134,6 +138,7 @@ impl<P: Payload> Replica<P> {
     pub fn outputs(&mut self) -> Outputs<'_, P> {
         let may = self.is_asynchronous() && self.store != Store::Installing;
         if may && !self.is_stopped() {
+            self.continue_repairs();
             self.take_messages();
             self.release();
         }
@@ -150,6 +155,7 @@ impl<P: Payload> Replica<P> {
             output: &mut self.output,
             is_snapshot_readable: !is_changing,
             phase: Phase::Sending,
+            served: 0,
             fitting: None,
         }
     }
@@ -170,6 +176,12 @@ impl<P: Payload> Replica<P> {
     pub fn storage_failed(&mut self, batch: Batch<P>) {
         drop(batch);
         self.store = Store::Failed;
+    }
+
+    /// Returns whether any action or output is pending.
+    #[cfg_attr(not(target_os = "none"), inline(always))]
+    fn has_work(&self) -> bool {
+        !self.node.actions().is_empty() || self.output.has_outputs(&self.node)
     }
 
     /// Returns `false` if [`take_rare_parts`](Self::take_rare_parts) has nothing to do.
@@ -244,8 +256,8 @@ impl<P: Payload> Replica<P> {
 
     /// Moves the node's pending messages to the outbox, except those that must follow a pending append. Drops any
     /// unsent messages that are still in the outbox.
+    #[cfg_attr(not(target_os = "none"), inline(always))]
     fn take_messages(&mut self) {
-        self.continue_repairs();
         let actions = self.node.actions_mut();
         let outbox = &mut self.output.outbox;
         outbox.set_timer |= core::mem::take(&mut actions.set_election_timeout);
@@ -291,6 +303,7 @@ impl<P: Payload> Replica<P> {
             }
         }
         self.follow_log(|_| None);
+        self.continue_repairs();
         self.take_messages();
     }
 
@@ -304,6 +317,7 @@ impl<P: Payload> Replica<P> {
     }
 
     /// §5.3: lets the node send one more call to each follower that is behind and has room for it in flight.
+    #[cfg_attr(not(target_os = "none"), inline(always))]
     fn continue_repairs(&mut self) {
         if !self.node.role().is_leader() {
             return;
@@ -331,7 +345,6 @@ impl<P: Payload> Replica<P> {
     /// Prepares the flows and the snapshot transfers for the messages in the outbox, which may be sent now.
     #[inline]
     fn release(&mut self) {
-        self.output.broadcast_to = None;
         if let Some(message) = &self.output.outbox.broadcast
             && !self.output.flows.are_for(message.term(), self.node.peers())
         {

@@ -74,7 +74,12 @@ macro_rules! clusters {
                             Action::SendMessage(to, message) => {
                                 self.messages.push_back((to, message));
                             }
-                            _ => {}
+                            // With a wildcard arm, the drop of each action would be a call.
+                            Action::AppendLogEntries(entries) => drop(entries),
+                            Action::SetElectionTimeout
+                            | Action::SaveCurrentTerm
+                            | Action::SaveVotedFor
+                            | Action::InstallSnapshot(_) => {}
                         }
                     }
                 }
