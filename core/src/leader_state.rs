@@ -351,17 +351,9 @@ impl LeaderState {
             .needed_repair(seqno, position, entries, &self.calls, conflict)
     }
 
-    /// Returns whether a follower that replies with this position is excluded, or may have to be. Bare metal has no flash
-    /// for this shortcut.
-    pub(crate) fn is_suspect(&self, id: NodeId, position: LogPosition) -> bool {
-        cfg!(target_os = "none")
-            || self.follower(id).is_some_and(|follower| {
-                follower.has_lost_data || position.index < follower.match_index
-            })
-    }
-
     /// thesis §3.8: returns whether the reply proves that its sender has lost entries which it had acknowledged. If so,
     /// this leader forgets its acknowledgements and excludes it from now on.
+    #[inline]
     pub(crate) fn record_lost_data(
         &mut self,
         from: NodeId,

@@ -86,6 +86,8 @@
 //!         // Far below the defaults, so that this example needs a snapshot.
 //!         options.snapshot_after = 10;
 //!         options.keep_bytes = 0;
+//!         // The log that a leader keeps for a node that joins under writes. For real data, start with `256 << 20`.
+//!         options.catch_up_bytes = 300;
 //!         let replica = Replica::restart(disk.owner, options, disk.load()?, start)?;
 //!         let random = fastrand::Rng::with_seed(disk.owner.get());
 //!         Ok(Self { replica, disk, count: 0, now: 0, deadline: u64::MAX, random })
@@ -140,10 +142,7 @@
 //!         {
 //!             let bytes = self.count.to_le_bytes();
 //!             snapshot.write(&bytes); // Only computes the length and the checksum.
-//!             if let Err(error) = self.disk.write_snapshot(snapshot.position().index, 0, &bytes) {
-//!                 self.replica.abandon_snapshot(snapshot);
-//!                 return Err(error);
-//!             }
+//!             self.disk.write_snapshot(snapshot.position().index, 0, &bytes)?;
 //!             self.replica.finish_snapshot(snapshot);
 //!         }
 //!         Ok(())
@@ -366,8 +365,7 @@
 //!   far, a load included. If you do not store the state, leave [`Stored::applied`] at 0.
 //! - Pass all bytes of a snapshot to [`NewSnapshot::write`], and make them durable before you call
 //!   [`finish_snapshot`](Replica::finish_snapshot). Delete them when you have stored a batch that names a newer snapshot.
-//! - Call [`abandon_snapshot`](Replica::abandon_snapshot) on each error path. An early `?` drops the [`NewSnapshot`], and
-//!   compaction stops without a report.
+//! - On bare metal, call [`abandon_snapshot`](Replica::abandon_snapshot) on each error path, or compaction stops.
 //! - Detect damaged data: give your records a checksum, and check a snapshot with [`Snapshot::verify`] when you load it. The
 //!   replica checks only the snapshots that it receives.
 //!
@@ -464,7 +462,7 @@ use envelope::ChunkReply;
 use exclusion::Exclusion;
 use outputs::OutputState;
 use payloads::PayloadLog;
-use snapshot::OwnSnapshot;
+use snapshot::{DropWatch, OwnSnapshot};
 
 /// A [`Node`] with the commands of its log, its waiting clients and its snapshots. It performs no I/O. Its messages,
 /// commands and answers are available only after the data that they depend on is stored.
@@ -486,6 +484,7 @@ pub struct Replica<P> {
     /// Whether the newest batch left out an append, to let a broadcast go first.
     append_waits: bool,
     own_snapshot: OwnSnapshot,
+    drop_watch: DropWatch,
     /// The checksum of the snapshot at which the node's log begins. `output.snapshot` can be older until a batch is stored.
     snapshot_checksum: u32,
     /// See [`set_max_log_during_transfer`](Self::set_max_log_during_transfer).

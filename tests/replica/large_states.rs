@@ -321,6 +321,29 @@ fn only_a_budget_lets_a_node_load_for_longer_than_any_outage() {
 }
 
 #[test]
+fn without_a_budget_a_node_can_load_for_longer_than_transfer_timeouts() {
+    let mut race = Race::new(10_000, 0);
+    race.load_ms = 8_000;
+    race.add(LINK);
+    (0..10_000).for_each(|_| race.step());
+    assert!(race.has_joined());
+}
+
+#[test]
+fn without_a_budget_a_new_node_that_dies_is_given_up_within_a_minute() {
+    for (state_bytes, lifetime_ms) in [(3_000_000, 500), (10_000, 2_000)] {
+        let mut race = Race::new(state_bytes, 0);
+        race.load_ms = 100_000;
+        race.add(LINK);
+        (0..lifetime_ms).for_each(|_| race.step());
+        assert!(race.timed.config(1).contains(id(NEW)));
+        race.timed.paused.insert(NEW);
+        race.timed.advance(60_000);
+        assert!(!race.timed.config(1).contains(id(NEW)));
+    }
+}
+
+#[test]
 fn a_reply_to_a_heartbeat_ends_a_transfer_whose_last_reply_was_lost() {
     let mut race = Race::new(10_000, BUDGET);
     race.load_ms = 1_000;

@@ -5,6 +5,7 @@
 
 mod applying;
 mod async_storage; // thesis §10.2.1
+mod bare_last_copy;
 mod bootstrap;
 mod bounds;
 mod catching_up;
@@ -25,6 +26,7 @@ mod lossy;
 mod markers;
 mod members;
 mod members_under_load;
+mod mistakes;
 mod narrow;
 mod only_voter;
 mod order;

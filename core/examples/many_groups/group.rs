@@ -52,6 +52,7 @@ impl Group {
         options.snapshot_after = 1_000;
         options.snapshot_after_bytes = 256 << 10;
         options.keep_bytes = 64 << 10;
+        options.catch_up_bytes = 1 << 20; // Lets a replica join while its group takes writes.
         let stored = journal.replay(id)?;
         let mut staged = Vec::new();
         let replica = if start == Start::First {

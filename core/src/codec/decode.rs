@@ -202,7 +202,8 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads an unsigned LEB128 varint.
-    #[inline]
+    #[cfg_attr(target_os = "none", inline)]
+    #[cfg_attr(not(target_os = "none"), inline(always))]
     pub(crate) fn number(&mut self) -> Result<u64> {
         let (value, rest) = match self.rest {
             [byte @ ..0x80, rest @ ..] => (Ok(u64::from(*byte)), rest),
@@ -289,7 +290,8 @@ impl<'a> Reader<'a> {
         Ok(MessageHeader { from, term, seqno })
     }
 
-    #[inline]
+    #[cfg_attr(target_os = "none", inline)]
+    #[cfg_attr(not(target_os = "none"), inline(always))]
     fn position(&mut self, term_of_header: Term) -> Result<LogPosition> {
         let index = LogIndex::new(self.number()?);
         let term_delta = self.number()?;

@@ -224,10 +224,7 @@ impl Node {
         header: MessageHeader,
         last_position: LogPosition,
     ) {
-        if self.options.refuses_lost_tail
-            && matches!(&self.role, RoleState::Leader(leader) if leader.is_suspect(header.from, last_position))
-            && self.exclude_after_data_loss(header, last_position)
-        {
+        if self.options.refuses_lost_tail && self.exclude_after_data_loss(header, last_position) {
             return;
         }
         let RoleState::Leader(leader) = &mut self.role else {

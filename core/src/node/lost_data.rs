@@ -24,7 +24,7 @@ impl Node {
 
     /// thesis §3.8: excludes a follower if its reply proves that it has lost acknowledged entries. Returns whether that
     /// follower is excluded, so that its replies no longer count.
-    #[cold]
+    #[inline]
     pub(super) fn exclude_after_data_loss(
         &mut self,
         header: MessageHeader,
@@ -35,7 +35,8 @@ impl Node {
         };
         if leader.record_lost_data(header.from, header.seqno, self.seqno, last_position) {
             self.emit(Event::FollowerLostTail(header.from));
+            return true;
         }
-        self.has_lost_tail(header.from)
+        leader.has_lost_data(header.from)
     }
 }

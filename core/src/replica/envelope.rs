@@ -172,45 +172,35 @@ impl Notice {
     pub(super) const RECEIVING: Self = Self(3);
 }
 
-/// The size of a call.
-#[derive(Debug, Clone, Copy, Default)]
-struct Size {
-    entries: usize,
+/// What a call may still take of each limit.
+#[derive(Debug, Clone, Copy)]
+struct Room {
     terms_and_configs: usize,
     payload_bytes: usize,
-    /// The length of the whole envelope, or a few bytes more.
+    /// Of the whole envelope. Each entry counts with its length, or a few bytes more.
     bytes: usize,
 }
 
-impl Size {
+impl Room {
+    /// Returns `None` if the command does not fit.
     #[inline]
-    fn add_command(&mut self, payload: &[u8]) {
+    fn take_command(&mut self, payload: &[u8]) -> Option<()> {
         let len = payload.len();
         let prefix = codec::len_of(|writer| writer.number(u64::try_from(len).unwrap_or(u64::MAX)));
-        self.payload_bytes = self.payload_bytes.saturating_add(len);
+        self.payload_bytes = self.payload_bytes.checked_sub(len)?;
         // A run of commands is encoded as one varint, which takes at most one byte per command.
-        self.add(len.saturating_add(prefix).saturating_add(1));
+        self.take(len.saturating_add(prefix).saturating_add(1))
     }
 
-    fn add_term_or_config(&mut self, bytes: usize) {
-        self.terms_and_configs = self.terms_and_configs.saturating_add(1);
+    fn take_term_or_config(&mut self, bytes: usize) -> Option<()> {
+        self.terms_and_configs = self.terms_and_configs.checked_sub(1)?;
         // One byte for the item's type, and one in case the varint of the item count grows.
-        self.add(bytes.saturating_add(2));
+        self.take(bytes.saturating_add(2))
     }
 
-    fn add(&mut self, bytes: usize) {
-        self.entries = self.entries.saturating_add(1);
-        self.bytes = self.bytes.saturating_add(bytes);
-    }
-
-    #[inline]
-    fn fits(&self, options: &ReplicaOptions) -> bool {
-        let limits = &options.limits;
-        self.entries <= options.max_call_entries
-            && u64::try_from(self.entries).is_ok_and(|entries| entries <= limits.entries)
-            && self.terms_and_configs <= limits.terms_and_configs
-            && self.payload_bytes <= options.max_call_bytes
-            && self.bytes <= options.max_envelope_bytes()
+    fn take(&mut self, bytes: usize) -> Option<()> {
+        self.bytes = self.bytes.checked_sub(bytes)?;
+        Some(())
     }
 }
 
@@ -237,26 +227,29 @@ pub(crate) fn fitting_entries<P: Payload>(
         commit_index: *commit_index,
         entries: LogEntries::new(entries.prev_position()),
     };
-    let mut size = Size {
-        bytes: codec::len_of(|writer| writer.message(&empty)),
-        ..Size::default()
+    let head = codec::len_of(|writer| writer.message(&empty));
+    let mut room = Room {
+        terms_and_configs: options.limits.terms_and_configs,
+        payload_bytes: options.max_call_bytes,
+        bytes: options.max_envelope_bytes().saturating_sub(head),
     };
-    for (position, entry) in entries.walk() {
-        let before = size.entries;
-        match entry {
-            EntryRef::Command => size.add_command(payloads.get(position)?.as_ref()),
+    let most = usize::try_from(options.limits.entries).unwrap_or(usize::MAX);
+    let most = most.min(options.max_call_entries);
+    for (before, (position, entry)) in entries.walk().enumerate() {
+        let taken = match entry {
+            EntryRef::Command => room.take_command(payloads.get(position)?.as_ref()),
             EntryRef::Term(term) => {
-                size.add_term_or_config(codec::len_of(|writer| writer.number(term.get())));
+                room.take_term_or_config(codec::len_of(|writer| writer.number(term.get())))
             }
             EntryRef::ClusterConfig(config) => {
-                size.add_term_or_config(codec::len_of(|writer| writer.config(config)));
+                room.take_term_or_config(codec::len_of(|writer| writer.config(config)))
             }
-        }
-        if !size.fits(options) {
+        };
+        if taken.is_none() || before >= most {
             return Some(before.max(1));
         }
     }
-    Some(size.entries)
+    Some(entries.len())
 }
 
 /// Keeps the first `len` entries of a message.

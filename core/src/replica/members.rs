@@ -21,9 +21,9 @@ impl<P: Payload> Replica<P> {
     /// When the final configuration is committed, you get
     /// [`Output::ConfigCommitted`](super::Output::ConfigCommitted) with the outcome [`Done`](super::ChangeOutcome::Done). If the node
     /// does not answer for [`transfer_timeouts`](super::ReplicaOptions::transfer_timeouts) heartbeats, the leader removes it
-    /// again, and the outcome is [`Abandoned`](super::ChangeOutcome::Abandoned). With
-    /// [`catch_up_bytes`](super::ReplicaOptions::catch_up_bytes), the leader waits ten times as long during the transfer of a
-    /// snapshot, and as long as the budget lasts while the node may be loading it.
+    /// again, and the outcome is [`Abandoned`](super::ChangeOutcome::Abandoned). The leader waits ten times as long while the
+    /// node may be loading a snapshot. With [`catch_up_bytes`](super::ReplicaOptions::catch_up_bytes), it does so during the
+    /// transfer, and waits for the load as long as the budget lasts.
     /// If this replica stops leading before that, you get [`Output::Unknown`](super::Output::Unknown):
     /// ask the new leader for the same change, and it continues from there.
     ///

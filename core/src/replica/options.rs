@@ -39,8 +39,10 @@ pub struct ReplicaOptions {
     pub max_uncommitted: u64,
     /// Maximum number of entries in the log after the snapshot. Further commands are rejected until there is a new
     /// snapshot, and a follower accepts no more commands than this. Must be higher than
-    /// [`max_uncommitted`](Self::max_uncommitted). Lower it only to a length that no log exceeds, or the cluster can stop
-    /// until you undo that. By default there is no limit.
+    /// [`max_uncommitted`](Self::max_uncommitted). By default there is no limit.
+    ///
+    /// After you lower it, a log that is already longer can grow until the node knows of a commit, and so can take a snapshot.
+    /// Lower it one node at a time: if all restart and only the leader's log is longer, the cluster can stop until you undo that.
     pub max_log: u64,
     /// Maximum number of proposals, and of reads, that wait for their answers. Default 1,024 each.
     pub max_waiting: usize,

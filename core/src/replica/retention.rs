@@ -7,8 +7,9 @@ use super::Replica;
 use super::payloads::{Payload, PayloadLog};
 use crate::{LogIndex, LogPosition, NodeId};
 
-/// Multiplies the timeout of a snapshot transfer, if there is a budget (`catch_up_bytes`). An idle cluster never exhausts the
-/// budget. Meanwhile, the transfer blocks compaction, and a new member blocks all other membership changes.
+/// Multiplies the timeout of a new member that loads its snapshot, and of a transfer if there is a budget (`catch_up_bytes`).
+/// The wait must end although an idle cluster never exhausts the budget: the transfer blocks compaction, and a new member blocks
+/// all other membership changes.
 const PATIENCE_DURING_TRANSFER: u32 = 10;
 
 /// # Memory
@@ -135,12 +136,12 @@ impl<P: Payload> Replica<P> {
         }
     }
 
-    /// Returns the index of a snapshot whose last chunk was sent to this follower, while the budget keeps the entries after it.
+    /// Returns the index of a snapshot whose last chunk was sent to this follower, while this leader has the entries after it.
     fn snapshot_being_loaded(&self, id: NodeId) -> Option<LogIndex> {
         let sent = self.output.flows.catch_up(id)?.sent_snapshot;
         let is_loading =
             sent > LogIndex::ZERO && sent >= self.output.acknowledged_index(&self.node, id);
-        (is_loading && self.has_budget() && sent >= self.node.log_start().index).then_some(sent)
+        (is_loading && sent >= self.node.log_start().index).then_some(sent)
     }
 
     /// Returns the number of timeouts for which a transfer waits for a silent follower, if there is a budget.
@@ -149,15 +150,19 @@ impl<P: Payload> Replica<P> {
         timeouts.saturating_mul(PATIENCE_DURING_TRANSFER)
     }
 
-    /// Returns whether a new member has been silent for too long. Loading a snapshot can take any time.
+    /// Returns whether a new member has been silent for too long. With a budget, loading a snapshot can take any time.
     pub(super) fn is_joiner_lost(&self, id: NodeId) -> bool {
-        let limit = match self.has_budget() && self.snapshot_progress(id).is_some() {
+        let is_loading = self.snapshot_being_loaded(id).is_some();
+        let is_slow = match self.has_budget() {
+            true if is_loading => return false,
+            true => self.snapshot_progress(id).is_some(),
+            false => is_loading,
+        };
+        let limit = match is_slow {
             true => self.longest_outage(),
             false => self.output.options.transfer_timeouts.max(1),
         };
-        self.contacts.silent_timeouts(id) >= limit
-            && !self.contacts.has_answered(&self.node, id, 0)
-            && self.snapshot_being_loaded(id).is_none()
+        self.contacts.silent_timeouts(id) >= limit && !self.contacts.has_answered(&self.node, id, 0)
     }
 
     /// §7: ends the transfers that the budget has kept for followers that have been silent for `limit` timeouts. Otherwise, each

@@ -180,11 +180,13 @@ impl fmt::Display for Snapshot {
 /// [`Replica::begin_snapshot`](super::Replica::begin_snapshot) creates one. It must contain the state after
 /// all entries up to [`position`](Self::position), and no later ones.
 ///
-/// Return it to [`finish_snapshot`](super::Replica::finish_snapshot), or after an error to
-/// [`abandon_snapshot`](super::Replica::abandon_snapshot). Until then, the replica neither wants nor receives another snapshot.
+/// Return it to [`finish_snapshot`](super::Replica::finish_snapshot). Until then, the replica neither wants nor receives another
+/// snapshot. After an error, drop it, or on bare metal return it to [`abandon_snapshot`](super::Replica::abandon_snapshot).
 #[derive(Debug, PartialEq, Eq)]
 #[must_use = "no other snapshot is taken or sent until this one is finished or abandoned"]
 pub struct NewSnapshot {
+    /// Tells the replica that the snapshot was not dropped.
+    token: Token,
     position: LogPosition,
     config: ClusterConfig,
     len: u64,
@@ -207,6 +209,7 @@ impl NewSnapshot {
 
     pub(crate) fn new(position: LogPosition, config: ClusterConfig) -> Self {
         Self {
+            token: Token::default(),
             position,
             config,
             len: 0,
@@ -249,6 +252,45 @@ impl NewSnapshot {
             config: self.config,
             len: self.len,
             checksum: self.crc.value(),
+        }
+    }
+}
+
+core::cfg_select! {
+    all(target_has_atomic = "ptr", not(target_os = "none")) => {
+        use alloc::sync::{Arc, Weak};
+
+        /// Shared by the [`NewSnapshot`]s that a replica has begun.
+        type Token = Option<Arc<()>>;
+
+        /// Tells a replica, and its clones, when all of its [`NewSnapshot`]s are dropped.
+        #[derive(Debug, Clone, Default)]
+        pub(crate) struct DropWatch(Weak<()>);
+
+        impl DropWatch {
+            pub(crate) fn add(&mut self, new: &mut NewSnapshot) {
+                let token = new.token.insert(self.0.upgrade().unwrap_or_default());
+                self.0 = Arc::downgrade(token);
+            }
+
+            pub(crate) fn are_all_dropped(&self) -> bool {
+                self.0.strong_count() == 0
+            }
+        }
+    }
+    _ => {
+        type Token = ();
+
+        /// Notices nothing, because many microcontrollers have no `Arc`.
+        #[derive(Debug, Clone, Default)]
+        pub(crate) struct DropWatch(());
+
+        impl DropWatch {
+            pub(crate) fn add(&mut self, _: &mut NewSnapshot) {}
+
+            pub(crate) fn are_all_dropped(&self) -> bool {
+                false
+            }
         }
     }
 }

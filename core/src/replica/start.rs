@@ -127,6 +127,7 @@ impl<P: Payload> Replica<P> {
             stall: Stall::default(),
             append_waits: false,
             own_snapshot: OwnSnapshot::None,
+            drop_watch: super::DropWatch::default(),
             max_log_during_transfer: None,
             incoming: None,
             contacts: Contacts::default(),

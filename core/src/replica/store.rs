@@ -8,7 +8,7 @@ use super::payloads::Payload;
 use super::send_snapshot::may_continue_transfers;
 use super::snapshot::Snapshot;
 use super::stored::State;
-use crate::{LogEntries, Message};
+use crate::{LogEntries, Message, Term};
 
 /// # Store, then execute the outputs
 impl<P: Payload> Replica<P> {
@@ -343,32 +343,41 @@ impl<P: Payload> Replica<P> {
     }
 
     /// Prepares the flows and the snapshot transfers for the messages in the outbox, which may be sent now.
-    #[inline]
+    #[cfg_attr(target_os = "none", inline)]
+    #[cfg_attr(not(target_os = "none"), inline(always))]
     fn release(&mut self) {
         if let Some(message) = &self.output.outbox.broadcast
             && !self.output.flows.are_for(message.term(), self.node.peers())
         {
-            let config = self.node.config();
-            let own = self.node.id();
-            let repair_start = |id| {
-                // The calls to a witness are not repairs, and bypass flow control.
-                if self.output.witnesses.contains(id) {
-                    return None;
-                }
-                let taken = self.output.outbox.sends.get(&id);
-                let repair = taken.or_else(|| self.node.actions().send_messages.get(&id))?;
-                Some(repair.entries()?.prev_position().index)
-            };
-            self.output
-                .flows
-                .add_followers(message.term(), self.node.peers(), repair_start);
-            self.output
-                .flows
-                .retain(|id| id != own && config.contains(id));
+            self.renew_flows(message.term());
         }
-        if self.output.outbox.snapshots_to.is_empty() {
-            return;
+        if !self.output.outbox.snapshots_to.is_empty() {
+            self.begin_transfers();
         }
+    }
+
+    /// Gives each peer a flow of this term, and drops the flows of former members.
+    #[cold]
+    fn renew_flows(&mut self, term: Term) {
+        let config = self.node.config();
+        let own = self.node.id();
+        let repair_start = |id| {
+            // The calls to a witness are not repairs, and bypass flow control.
+            if self.output.witnesses.contains(id) {
+                return None;
+            }
+            let taken = self.output.outbox.sends.get(&id);
+            let repair = taken.or_else(|| self.node.actions().send_messages.get(&id))?;
+            Some(repair.entries()?.prev_position().index)
+        };
+        let flows = &mut self.output.flows;
+        flows.add_followers(term, self.node.peers(), repair_start);
+        flows.retain(|id| id != own && config.contains(id));
+    }
+
+    /// §7: begins to send the snapshot to the followers for which the node has asked.
+    #[cold]
+    fn begin_transfers(&mut self) {
         if self.node.role().is_leader() {
             let len = self.output.snapshot.as_ref().map_or(0, Snapshot::len);
             for &to in &self.output.outbox.snapshots_to {
