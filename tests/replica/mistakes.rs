@@ -5,7 +5,7 @@ use std::panic::{AssertUnwindSafe, RefUnwindSafe, UnwindSafe, catch_unwind, resu
 
 use raftbare::LogEntry;
 use raftbare::replica::{NewSnapshot, Output, Replica};
-use raftbare_tests::values::{append_call, at, entries, id, ids, term};
+use raftbare_tests::values::{append_call, at, entries, id, term};
 
 use crate::cluster::{Cluster, envelope, options};
 use crate::snapshots::behind;
@@ -138,16 +138,13 @@ fn restarts_do_not_let_a_log_within_max_log_exceed_it() {
 
 #[test]
 fn messages_that_were_not_taken_cause_no_batch() {
-    let mut replica = Replica::<Vec<u8>>::start(id(1), options());
-    replica.create_cluster(&ids(&[1, 2, 3]));
-    let mut stored = 0;
-    while let Some(batch) = replica.next_batch() {
-        assert!(!batch.is_empty(), "a batch only for dropped messages");
-        stored += 1;
-        let first = replica.persisted(batch).next();
-        assert!(matches!(first, None | Some(Output::SetTimer(_))));
-    }
-    assert!(stored > 0);
+    let mut cluster: Cluster = Cluster::bootstrapped(3, &options());
+    let replica = cluster.replica(1);
+    replica.handle_timeout();
+    let batch = replica.next_batch().expect("a heartbeat is due");
+    let first = replica.persisted(batch).next();
+    assert!(matches!(first, Some(Output::SetTimer(_))));
+    assert!(replica.next_batch().is_none());
 }
 
 /// A payload whose conversion from `B` panics the first time.
