@@ -1,31 +1,25 @@
-//! A durable replicated key-value server, built on [`raftbare_server::Service`].
+//! A durable replicated key-value server: an ordinary service on [`raftbare_server`].
 //!
-//! It has a command line and a client protocol of its own. A new service needs only a file like `pairs.rs`.
+//! [`pairs`] is the whole service, and the file to copy for your own. The other modules are tools, and read old data.
 //!
 //! Each module imports only from the rows above it:
 //!
 //! | Module | Purpose |
 //! |---|---|
 //! | `util` | exit codes, standard output, signals |
-//! | [`pairs`] | the state machine |
-//! | [`protocol`] | the handshake, requests and responses, their framing, and status reports |
-//! | [`client`] | a client that finds the leader and retries safely |
-//! | `handlers` | client requests, turned into calls of the service |
-//! | [`v1`] | the store, and the reader of the old format |
-//! | [`server`] | the process of a node or a witness: startup, bootstrap, connections, recovery |
+//! | [`pairs`] | the state machine and its queries |
+//! | [`v1`] | the stores and the log entries of releases up to 0.1.13 |
+//! | `server` | the process of a node or of a witness |
 //! | `lab` | local clusters to watch, break, check and measure |
 //! | `cli` | arguments, and the subcommands |
 
 #[doc(hidden)]
 pub mod cli;
-pub mod client;
-mod handlers;
 mod lab;
 pub mod pairs;
-pub mod protocol;
-pub mod server;
+mod server;
 mod util;
 pub mod v1;
 
-pub use lab::processes::free_ports;
-pub use util::failure;
+pub use lab::ports::free_ports;
+pub use util::failure::Failure;

@@ -1,10 +1,11 @@
-//! [`Pairs`]: the replicated state machine.
+//! [`Pairs`]: the replicated state machine, with its commands and queries.
 //!
 //! Imports nothing from this crate.
 
 use std::collections::BTreeMap;
+use std::ops::Bound;
 
-use raftbare_server::{Context, StateMachine};
+use raftbare_server::{Context, Queries, StateMachine};
 use serde::{Deserialize, Serialize};
 
 /// The keys and their values.
@@ -29,30 +30,68 @@ pub enum Write {
     },
 }
 
-/// The result of a command.
+/// The result of a command. Stored sessions have these variants by position, so those of old releases keep their places.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Outcome {
-    /// A session was opened, with this session ID.
+    /// Only in [old logs](crate::v1): a session was opened, with this session ID.
     Opened(u64),
     /// The write was applied.
     Done,
     /// The compare-and-swap failed. Holds the current value.
     NotAsExpected(Option<String>),
-    /// The session has a write with a higher sequence number, so the client no longer waits for this write. It was not
-    /// applied now.
+    /// Only in old logs: the session has a write with a higher sequence number.
     Overtaken,
-    /// The session does not exist, or has expired. An earlier attempt of the write may or may not have been applied.
+    /// Only in old logs: the session does not exist.
     NoSession,
 }
 
+/// A question about the pairs. It does not enter the log.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Query {
+    /// Asks for the value of this key.
+    Get(String),
+    /// Asks for the keys that begin with this prefix.
+    List(String),
+}
+
+/// The result of a query.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Found {
+    Value(Option<String>),
+    /// In ascending order.
+    Keys(Vec<String>),
+}
+
 impl StateMachine for Pairs {
-    /// `None` is a no-op that opens a client's session.
+    /// `None` changes nothing. Stored logs have it, and JSON shows no `Option`.
     type Command = Option<Write>;
     type Answer = Outcome;
     const SERVICE_NAME: &str = "raftbare-kv";
+    /// Version 0 keeps 20,000 sessions, however young. From version 1 on, sessions expire as in any service.
+    const VERSION: u32 = 1;
 
     fn apply(&mut self, write: Option<Write>, _: &Context) -> Outcome {
         write.map_or(Outcome::Done, |write| self.write(write))
+    }
+}
+
+impl Queries for Pairs {
+    type Query = Query;
+    type Found = Found;
+
+    fn find(&self, query: Query) -> Found {
+        match query {
+            Query::Get(key) => Found::Value(self.0.get(&key).cloned()),
+            Query::List(prefix) => {
+                let later = (Bound::Included(prefix.as_str()), Bound::Unbounded);
+                let keys = self.0.range::<str, _>(later).map(|(key, _)| key);
+                Found::Keys(
+                    keys.take_while(|key| key.starts_with(&prefix))
+                        .cloned()
+                        .collect(),
+                )
+            }
+        }
     }
 }
 

@@ -2,6 +2,6 @@
 //!
 //! Imports nothing from this crate.
 
-pub mod failure;
+pub(crate) mod failure;
 pub(crate) mod output;
 pub(crate) mod signals;

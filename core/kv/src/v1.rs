@@ -1,14 +1,14 @@
-//! The store, and the reader of the old format: the log entries, snapshots and redb files that releases up to 0.1.12 have written.
+//! What releases up to 0.1.13 have stored: their data directories, and the log entries, snapshots and redb files of the old format.
 //!
-//! Stopped nodes have different logs, and none knows which of its entries are committed. So no stored entry is converted. Old
-//! entries are replayed with their old meaning, and a leader ends the old format with one entry, by registering itself.
+//! [`adoption`] moves such a store to where every service has it. No stored entry is converted, because stopped nodes have
+//! different logs, and none knows which of its entries are committed. [`Machine`] replays old entries with their old meaning, and
+//! the first entry of a new leader ends the old format.
 //!
-//! May import `handlers`, `protocol`, `pairs` and `util`.
+//! May import `pairs` and `util`.
 
+pub mod adoption;
 mod machine;
-mod nodes;
 pub mod state;
 pub mod store;
 
 pub use machine::Machine;
-pub(crate) use nodes::learn_addresses;

@@ -15,7 +15,6 @@ use std::{io, thread};
 use serde::Serialize;
 use tokio::io::AsyncReadExt as _;
 use tokio::sync::watch;
-use tokio::time::sleep;
 use tracing::{debug, info};
 
 use crate::admin::protocol::{self, NodeInfo, Reply, Request, Session};
@@ -30,8 +29,6 @@ pub(crate) use config::AdminConfig;
 
 /// How long a node waits for the leader to which it has forwarded a request.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(30);
-/// A new cluster of custom nodes begins in the older format, and leaves it shortly after its first election.
-const FORMAT_WAIT: Duration = Duration::from_secs(3);
 /// How long a stopping node waits until the open requests have their replies.
 const DRAIN: Duration = Duration::from_millis(500);
 const CLIENT_CERTIFICATE: &str = "a certificate that is limited to clientAuth cannot change the cluster: use a certificate \
@@ -205,10 +202,7 @@ impl AdminServer {
             Request::Backup => {
                 // A stopping node need not wait for a backup.
                 drop(stopping);
-                match self.check_format().await {
-                    Ok(()) => backup::send(handle, stream).await,
-                    Err(reason) => protocol::refuse(stream, reason).await,
-                }
+                backup::send(handle, stream).await
             }
         }
     }
@@ -231,13 +225,11 @@ impl AdminServer {
     }
 
     async fn remove(&self, id: u64) -> Reply<()> {
-        self.check_format().await?;
         let removed = self.handle.remove_node(id).await;
         removed.map_err(|it| it.to_string())
     }
 
     async fn resync(&self, id: u64, from: Option<u64>) -> Reply<Option<String>> {
-        self.check_format().await?;
         let file = self.handle.resync(id, from).await;
         Ok(file
             .map_err(|it| it.to_string())?
@@ -253,23 +245,6 @@ impl AdminServer {
             Ok(command)
         };
         skipped.await.map_err(|it: Error| it.to_string())
-    }
-
-    /// Fails until a [custom](crate::custom) node has its cluster ID. Any other entry would end the old format without one.
-    async fn check_format(&self) -> Reply<()> {
-        let identity = &self.handle.peers.identity;
-        let is_old = || {
-            identity.dialect.is_some()
-                && identity.with_membership(|membership| membership.cluster().is_none())
-        };
-        let begun = Instant::now();
-        while is_old() && begun.elapsed() < FORMAT_WAIT {
-            sleep(FORMAT_WAIT / 100).await;
-        }
-        match is_old() {
-            true => Err("this needs a cluster with a leader: start a majority of the nodes".into()),
-            false => Ok(()),
-        }
     }
 
     fn id(&self) -> u64 {

@@ -1,7 +1,6 @@
-//! Hidden interfaces that the key-value server and the simulator use.
+//! Hidden interfaces that this repository's binaries and its simulator use.
 //!
 //! May import every other module. No other module imports this one.
 
-pub mod custom;
 pub mod internal;
 pub mod simulated;

@@ -8,8 +8,8 @@ use crate::codec::format::FormatError;
 
 /// The formats of an older application, which wrote the log without an engine.
 ///
-/// Engines replay the predecessor's entries and snapshots. They append no entries of their own until an engine
-/// [proposes a member](crate::engine::Engine::propose_member). From that entry on, the predecessor's entries are ignored.
+/// Engines replay the predecessor's entries and snapshots. The first entry of an engine ends that format, and later
+/// entries of the predecessor are ignored.
 #[derive(Debug)]
 pub struct Predecessor<M> {
     /// Returns whether an entry has the predecessor's format.
@@ -20,9 +20,9 @@ pub struct Predecessor<M> {
     pub save: fn(&M, &mut Vec<u8>) -> Result<(), FormatError>,
     /// Replaces the state with a snapshot that `save` has written.
     pub load: fn(&mut M, &[u8]) -> Result<(), FormatError>,
-    /// Converts the state, and returns the sessions, which the engine continues.
+    /// Returns the sessions, which the engine continues. It can be called again, and then returns none.
     pub hand_over: fn(&mut M) -> Vec<LastWrite>,
-    /// The predecessor's session limit, which stays in force after the takeover.
+    /// The predecessor's session limit, which stays in force until the cluster has finalized version 1.
     pub max_sessions: usize,
 }
 

@@ -9,13 +9,10 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc::Receiver;
 use tokio::time::{interval, sleep};
 
-use crate::client::Client;
-use crate::lab::processes::Processes;
+use crate::lab::processes::{Processes, client};
 use crate::lab::table::Table;
 use crate::lab::watch::{self, Act, Feed, Verb};
-use crate::lab::wires::{Wire, Wires};
 use crate::pairs::Write;
-use crate::protocol::Status;
 use crate::util::failure::Failure;
 use crate::util::output::{print_line, print_raw};
 use crate::util::signals::StopSignals;
@@ -67,10 +64,7 @@ pub(crate) async fn run(options: Options) -> Result<(), Failure> {
     print_line(format_args!(
         "{HOW_TO_KILL}\nCtrl-C stops all. In another terminal:"
     ))?;
-    print_line(format_args!(
-        "  cargo run -p raftbare-kv -- put color red --peers {}",
-        processes.peers_argument()
-    ))?;
+    print_line(examples(&processes))?;
     if let Some(page) = &page {
         let address = &page.address;
         print_line(format_args!("In the browser:\n  {address}"))?;
@@ -78,7 +72,7 @@ pub(crate) async fn run(options: Options) -> Result<(), Failure> {
     // In the browser, write slowly enough that each command can be followed.
     let pause = if options.watches { 500 } else { 20 };
     let pause = Duration::from_millis(pause);
-    let writer = tokio::spawn(write_forever(processes.peers.clone(), pause));
+    let writer = tokio::spawn(write_forever(processes.peers(), pause));
     let mut supervisor = Supervisor::new(processes, options.kill_every, page);
     let end = async {
         match options.seconds {
@@ -105,38 +99,50 @@ pub(crate) async fn run(options: Options) -> Result<(), Failure> {
     print_line("All nodes stopped. Run the command again with the same --dir to continue.")
 }
 
-async fn start(options: &Options) -> Result<(Processes, Option<Page>), Failure> {
-    let record = options.records.then(|| "--record".to_owned());
-    let mut processes =
-        Processes::prepare(&options.dir, options.port, 3, record.into_iter().collect())?;
-    processes.choose_witness(options.has_witness)?;
-    if !options.watches {
-        processes.start_all()?;
-        return Ok((processes, None));
+/// Returns commands to paste: a write at the first server, a query at the second, and the same write without curl.
+fn examples(processes: &Processes) -> String {
+    let mut servers = processes.servers.values();
+    let mut text = String::new();
+    if let Some((first, second)) = servers.next().zip(servers.next()) {
+        let put = r#"{"Put": {"key": "color", "value": "red"}}"#;
+        text += &format!("  curl {}/write -d '{put}'\n", first.json_api);
+        text += &format!(
+            "  curl {}/query -d '{}'\n",
+            second.json_api, r#"{"Get": "color"}"#
+        );
+        text += &format!("  curl {}/metrics\n", first.http);
     }
-    let feed = Arc::new(Feed::default());
-    let (address, actions) = watch::serve(feed.clone()).await?;
-    let wires = processes.watch(feed.clone()).await?;
+    text + &format!(
+        "  cargo run -p raftbare-kv -- put color red --peers {}",
+        processes.peers()
+    )
+}
+
+async fn start(options: &Options) -> Result<(Processes, Option<Page>), Failure> {
+    let mut processes = Processes::prepare(&options.dir, options.port, 3)?;
+    processes.records = options.records;
+    processes.choose_witness(options.has_witness)?;
+    let mut page = None;
+    if options.watches {
+        let feed = Arc::new(Feed::default());
+        let (address, actions) = watch::serve(feed.clone()).await?;
+        processes.watch(&feed).await?;
+        page = Some(Page { address, actions });
+    }
     processes.start_all()?;
-    let page = Page {
-        address,
-        actions,
-        feed,
-        wires,
-        cut: BTreeSet::new(),
-    };
-    Ok((processes, Some(page)))
+    Ok((processes, page))
 }
 
 /// Generates a light load, so that the table shows progress.
-async fn write_forever(peers: BTreeMap<u64, String>, pause: Duration) {
-    let mut client = Client::new(peers, Duration::from_secs(60));
+async fn write_forever(peers: String, pause: Duration) -> Result<(), Failure> {
+    let client = client(peers, Duration::from_secs(3_600)).await?;
     for count in 0..=u64::MAX {
         let (key, value) = (format!("example-{}", count % 100), count.to_string());
         // Without a quorum, the write fails; keep trying.
-        let _ = client.write(Write::Put { key, value }).await;
+        let _ = client.write(Some(Write::Put { key, value })).await;
         sleep(pause).await;
     }
+    Ok(())
 }
 
 /// The page in the browser.
@@ -144,10 +150,6 @@ struct Page {
     address: String,
     /// The actions of the page's buttons.
     actions: Receiver<Act>,
-    feed: Arc<Feed>,
-    wires: Wires,
-    /// The nodes that are partitioned from all others.
-    cut: BTreeSet<u64>,
 }
 
 impl Page {
@@ -155,20 +157,6 @@ impl Page {
         match page {
             Some(page) => page.actions.recv().await,
             None => std::future::pending().await,
-        }
-    }
-
-    /// Partitions a node from all others, or reconnects it to the nodes that are not partitioned.
-    fn set_cut(&mut self, node: u64, is_cut: bool) {
-        let has_changed = match is_cut {
-            true => self.cut.insert(node),
-            false => self.cut.remove(&node),
-        };
-        if has_changed {
-            self.wires.set(Wire::Open, |_, _| true);
-            let is_partitioned = |from, to| self.cut.contains(&from) || self.cut.contains(&to);
-            self.wires.set(Wire::Cut, is_partitioned);
-            self.feed.set_cut(node, is_cut);
         }
     }
 }
@@ -185,8 +173,8 @@ struct Supervisor {
     down: BTreeMap<u64, Option<Instant>>,
     /// The latest event, shown in the table's header.
     news: String,
-    /// The recent leader changes that were already printed, with their terms.
-    printed: BTreeSet<(u64, String)>,
+    /// The recent leader changes that were already printed. Each names its term.
+    printed: BTreeSet<String>,
     /// The height of the last table, which the next table overwrites.
     lines: usize,
 }
@@ -217,13 +205,15 @@ impl Supervisor {
             }
             self.restart_killed()?;
             let table = Table::fetch(&self.processes).await;
-            self.kill_leader(&table.statuses).await;
+            self.kill_leader(&table).await;
             let mut text = String::new();
             if is_terminal && self.lines > 0 {
                 // Move the cursor to the top of the last table, and erase it.
                 text += &format!("\x1b[{}A\x1b[J", self.lines);
             }
-            text += &self.new_leader_changes(&table.leader_changes);
+            if let Some((_, leader)) = table.leader() {
+                text += &self.new_leader_changes(&leader.leader_changes);
+            }
             let elapsed = self.started.elapsed().as_secs();
             let table = table.text(|id| self.processes.process_id(id), elapsed, &self.news);
             self.lines = table.lines().count();
@@ -233,13 +223,11 @@ impl Supervisor {
     }
 
     /// Returns the leader changes that were not printed yet. They stay above the table, so their lines may wrap.
-    fn new_leader_changes(&mut self, changes: &[(u64, String)]) -> String {
-        let oldest = changes.first().map_or(0, |it| it.0);
-        self.printed.retain(|it| it.0 >= oldest);
+    fn new_leader_changes(&mut self, changes: &[String]) -> String {
         let new = changes
             .iter()
-            .filter(|it| self.printed.insert((*it).clone()));
-        new.map(|it| format!("\n{}\n", it.1)).collect()
+            .filter(|&change| self.printed.insert(change.clone()));
+        new.map(|change| format!("\n{change}\n")).collect()
     }
 
     /// Restarts killed nodes after [`RESTART_DELAY`]. Fails if a node has exited with an error of its own.
@@ -264,7 +252,7 @@ impl Supervisor {
 
     /// Performs the action of a button in the browser.
     async fn act(&mut self, Act { act, node }: Act) {
-        if !self.processes.has(node) {
+        if !self.processes.ids().contains(&node) {
             return;
         }
         match act {
@@ -284,23 +272,18 @@ impl Supervisor {
                     *until = Some(Instant::now());
                 }
             }
-            Verb::Cut | Verb::Mend => {
-                if let Some(page) = &mut self.page {
-                    page.set_cut(node, act == Verb::Cut);
-                }
-            }
+            Verb::Cut | Verb::Mend => self.processes.set_cut(node, act == Verb::Cut),
         }
     }
 
-    async fn kill_leader(&mut self, statuses: &BTreeMap<u64, Option<Status>>) {
+    async fn kill_leader(&mut self, table: &Table) {
         let times = self
             .kill_every
             .map_or(0, |every| self.started.elapsed().as_secs() / every.max(1));
-        let leader = statuses.values().flatten().find(|it| it.role == "leader");
-        if let Some(leader) = leader.filter(|_| times > self.kills) {
+        if let Some((leader, _)) = table.leader().filter(|_| times > self.kills) {
             self.kills = times;
             // The node may have exited since it reported its status.
-            let _ = self.processes.kill(leader.id).await;
+            let _ = self.processes.kill(leader).await;
         }
     }
 }
@@ -316,7 +299,7 @@ mod tests {
         let log = dir.path().join("node-1.log");
         let earlier_run = "error: the disk is full\n";
         std::fs::write(&log, earlier_run).unwrap();
-        let processes = Processes::start(dir.path(), 0, 1, vec![]).unwrap();
+        let processes = Processes::start(dir.path(), 1).unwrap();
         let mut supervisor = Supervisor::new(processes, None, None);
         raftbare_kit::wait::blocking("the node exits", || supervisor.processes.ended().pop());
         assert!(supervisor.restart_killed().is_err());

@@ -1,7 +1,8 @@
-//! The data directory of `cluster`: its default, and the stores in it.
+//! The data directory of `cluster`: its default, and the places of the nodes in it.
 
-use std::fs;
 use std::path::{Path, PathBuf};
+
+use crate::v1::adoption::node_ids_in;
 
 /// Returns the default, in the working directory.
 pub(crate) fn default(has_witness: bool) -> PathBuf {
@@ -9,18 +10,18 @@ pub(crate) fn default(has_witness: bool) -> PathBuf {
     format!("raftbare-kv-cluster{suffix}").into()
 }
 
-/// Returns the names of the entries that hold a node's data. A cleaner of temporary files can leave empty directories.
-pub(crate) fn stores(dir: &Path) -> Vec<String> {
-    let is_store = |path: &PathBuf| match path.extension().and_then(|extension| extension.to_str())
-    {
-        Some("store" | "witness") => {
-            fs::read_dir(path).is_ok_and(|mut files| files.next().is_some())
-        }
-        Some("redb") => path.is_file(),
-        _ => false,
-    };
-    let entries = fs::read_dir(dir).into_iter().flatten().flatten();
-    let stores = entries.map(|entry| entry.path()).filter(is_store);
-    let names = stores.filter_map(|path| Some(path.file_name()?.to_str()?.to_owned()));
-    names.collect()
+/// Returns the data directory of a server.
+pub(crate) fn of_server(dir: &Path, id: u64) -> PathBuf {
+    dir.join(format!("node-{id}"))
+}
+
+/// Returns the data directory of a witness.
+pub(crate) fn of_witness(dir: &Path, id: u64) -> PathBuf {
+    dir.join(format!("node-{id}.witness"))
+}
+
+/// Returns whether this node has run as a server, in this release or in an earlier one.
+pub(crate) fn has_server(dir: &Path, id: u64) -> bool {
+    let old_ids = node_ids_in(dir).unwrap_or_default();
+    old_ids.contains(&id) || of_server(dir, id).join("store").exists()
 }

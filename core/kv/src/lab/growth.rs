@@ -6,14 +6,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use raftbare_server::Client;
 use raftbare_server::internal::accept::raise_file_limit;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use crate::client::Client;
 use crate::lab::bench::leader;
-use crate::lab::processes::Processes;
-use crate::pairs::Write;
+use crate::lab::directory;
+use crate::lab::processes::{Processes, client};
+use crate::pairs::{Pairs, Query, Write};
 use crate::util::failure::Failure;
 use crate::util::output::print_line;
 
@@ -88,14 +89,14 @@ impl Cluster {
         let cannot = |error: std::io::Error| Failure::failed(format!("{}: {error}", dir.display()));
         let dir = tempfile::tempdir_in(dir).map_err(cannot)?;
         Ok(Self {
-            processes: Processes::start(dir.path(), 0, nodes, Vec::new())?,
+            processes: Processes::start(dir.path(), nodes)?,
             dir,
             keys: 0,
         })
     }
 
-    fn client(&self) -> Client {
-        Client::new(self.processes.peers.clone(), REQUEST_TIMEOUT)
+    async fn client(&self) -> Result<Client<Pairs>, Failure> {
+        client(self.processes.peers(), REQUEST_TIMEOUT).await
     }
 
     async fn write(&mut self, when: &str, load: Load) -> Result<(), Failure> {
@@ -106,7 +107,7 @@ impl Cluster {
         let started = Instant::now();
         let mut writers = JoinSet::new();
         for _ in 0..load.clients {
-            writers.spawn(write(self.client(), first, load, done.clone()));
+            writers.spawn(write(self.client().await?, first, load, done.clone()));
         }
         let late = nine_tenths(&done, load.count);
         // If one client fails, do not wait for the others.
@@ -121,7 +122,10 @@ impl Cluster {
 
     /// Returns the term, once there is a leader.
     async fn wait_for_leader(&self) -> Result<u64, Failure> {
-        self.client().get("").await?;
+        self.client()
+            .await?
+            .query(Query::Get(String::new()))
+            .await?;
         Ok(leader(&self.processes).await?.term)
     }
 
@@ -131,7 +135,7 @@ impl Cluster {
     }
 
     async fn restart(&mut self, what: &str) -> Result<(), Failure> {
-        let all: Vec<_> = self.processes.peers.keys().copied().collect();
+        let all: Vec<_> = self.processes.servers.keys().copied().collect();
         for &id in &all {
             self.kill(id).await?;
         }
@@ -145,11 +149,10 @@ impl Cluster {
             self.processes.start_one(id)?;
         }
         let term = self.wait_for_leader().await?;
-        let index = leader(&self.processes).await?.commit;
+        let index = leader(&self.processes).await?.commit_index();
         loop {
-            let statuses = self.processes.statuses().await;
-            let mut statuses = statuses.into_values();
-            if statuses.all(|it| it.is_some_and(|it| it.applied >= index)) {
+            let mut reports = self.processes.reports().await.into_values();
+            if reports.all(|it| it.is_some_and(|it| it.applied >= index)) {
                 let none = || String::from("-");
                 let time = started.elapsed();
                 return self.print(what, time, [none(), none()], None, term).await;
@@ -171,7 +174,7 @@ impl Cluster {
         };
         let mut clients = Vec::new();
         for number in 0..idle {
-            let mut client = self.client();
+            let client = self.client().await?;
             client.write(load.write(number)).await?;
             clients.push(client);
         }
@@ -183,7 +186,7 @@ impl Cluster {
         self.write(&format!("{idle} idle clients, {busy} busy ones: "), load)
             .await?;
         // The idle clients must still be able to write.
-        for client in &mut clients {
+        for client in &clients {
             client.write(load.write(0)).await?;
         }
         Ok(())
@@ -199,10 +202,10 @@ impl Cluster {
     ) -> Result<(), Failure> {
         let leaders = leader(&self.processes).await?.term.saturating_sub(term);
         let slowest = slowest.map_or("-".into(), |it| format!("{} ms", it.as_millis()));
-        let ids = || self.processes.peers.keys().copied();
+        let ids = || self.processes.servers.keys().copied();
         let memory = ids().filter_map(|id| memory(self.processes.process_id(id)?));
         let memory = memory.max().map_or("-".into(), |it| format!("{it} MB"));
-        let store = |id| size(&self.dir.path().join(format!("node-{id}.store")));
+        let store = |id| size(&directory::of_server(self.dir.path(), id).join("store"));
         let disk = ids().map(store).max().unwrap_or_default() / 1_000_000;
         print_line(format_args!(
             "| {what} | {:.1} s | {speed} | {last} | {slowest} | {memory} | {disk} MB | {leaders} |",
@@ -212,17 +215,17 @@ impl Cluster {
 }
 
 impl Load {
-    fn write(self, key: u64) -> Write {
-        Write::Put {
+    fn write(self, key: u64) -> Option<Write> {
+        Some(Write::Put {
             key: format!("{key:012}"),
             value: "x".repeat(self.value),
-        }
+        })
     }
 }
 
 /// Writes keys sequentially until the clients together have written the whole load. Returns the highest latency.
 async fn write(
-    mut client: Client,
+    client: Client<Pairs>,
     first: u64,
     load: Load,
     done: Arc<AtomicU64>,

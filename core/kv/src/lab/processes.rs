@@ -1,26 +1,24 @@
 //! The nodes of a cluster on this machine, as processes.
 
 use std::collections::BTreeMap;
-use std::fmt::Display;
-use std::net::TcpListener;
+use std::env;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use raftbare_server::internal::data_dir;
+use raftbare_server::internal::disk::SNAPSHOT_LOADED;
+use raftbare_server::{Client, Error};
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
-use crate::client::status;
 use crate::lab::directory;
-use crate::lab::watch::Feed;
-use crate::lab::wires::Wires;
-use crate::protocol::Status;
+use crate::lab::ports::Addresses;
+use crate::lab::probe::Report;
+use crate::lab::watch::{Feed, Tap};
+use crate::pairs::Pairs;
 use crate::util::failure::Failure;
-use crate::v1::store;
-use raftbare_server::custom::WATCH_PORT;
-use raftbare_server::internal::data_dir;
-use raftbare_server::internal::disk::SNAPSHOT_LOADED;
 
 /// Begins the message with which a node exits after an error.
 const ERROR: &str = "error: ";
@@ -32,165 +30,103 @@ const SNAPSHOT_AFTER: &str = "500";
 #[derive(Debug)]
 pub(crate) struct Processes {
     /// The servers' addresses, by node ID.
-    pub peers: BTreeMap<u64, String>,
+    pub servers: BTreeMap<u64, Addresses>,
     /// The node ID and the address of the witness.
     pub witness: Option<(u64, String)>,
+    /// Whether each server writes a recording into `dir`.
+    pub records: bool,
     dir: PathBuf,
-    /// Extra arguments for `serve`.
-    arguments: Vec<String>,
     children: BTreeMap<u64, Child>,
     /// The length of each node's log file when the node was last started.
     log_starts: BTreeMap<u64, usize>,
-    /// The listen address of the proxy for each source and destination. Empty unless the cluster is watched.
-    proxies: BTreeMap<(u64, u64), String>,
-    feed: Option<Arc<Feed>>,
-    /// The port on which the feed receives the witness's recording.
-    watch_port: Option<u16>,
+    /// Empty unless the cluster is watched.
+    taps: BTreeMap<u64, Tap>,
 }
 
 impl Processes {
-    /// Starts nodes 1 to `count`, with these further arguments for `serve`.
-    pub(crate) fn start(
-        dir: &Path,
-        port: u16,
-        count: u8,
-        arguments: Vec<String>,
-    ) -> Result<Self, Failure> {
-        let mut processes = Self::prepare(dir, port, count, arguments)?;
+    /// Starts nodes 1 to `count` on free ports.
+    pub(crate) fn start(dir: &Path, count: u8) -> Result<Self, Failure> {
+        let mut processes = Self::prepare(dir, 0, count)?;
         processes.start_all()?;
         Ok(processes)
     }
 
-    /// Puts proxies between the nodes, and sends the nodes' events to `feed`. Call it before the nodes start.
-    pub(crate) async fn watch(&mut self, feed: Arc<Feed>) -> Result<Wires, Failure> {
-        if let Some((id, _)) = self.witness {
-            let listener = tokio::net::TcpListener::bind(("127.0.0.1", 0))
-                .await
-                .map_err(cannot_listen)?;
-            self.watch_port = Some(listener.local_addr().map_err(cannot_listen)?.port());
-            let feed = feed.clone();
-            tokio::spawn(async move {
-                while let Ok((recording, _)) = listener.accept().await {
-                    feed.clone().follow(id, recording).await;
-                }
-            });
-        }
-        self.feed = Some(feed);
-        self.start_proxies().await
-    }
-
-    /// As [`start`](Self::start), but starts no process yet.
-    pub(crate) fn prepare(
-        dir: &Path,
-        port: u16,
-        count: u8,
-        arguments: Vec<String>,
-    ) -> Result<Self, Failure> {
-        let ports = match port {
-            0 => free_ports(usize::from(count))?,
-            first => (first..=u16::MAX).take(usize::from(count)).collect(),
-        };
-        if ports.len() < usize::from(count) {
-            let message = format!("there are no {count} ports from {port} on");
-            return Err(Failure::usage(message));
-        }
-        let address = |port: u16| format!("127.0.0.1:{port}");
+    /// Chooses the addresses of nodes 1 to `count`, and starts no process yet.
+    pub(crate) fn prepare(dir: &Path, first_port: u16, count: u8) -> Result<Self, Failure> {
         Ok(Self {
-            peers: (1..).zip(ports.into_iter().map(address)).collect(),
+            servers: (1..).zip(Addresses::of_nodes(first_port, count)?).collect(),
+            witness: None,
+            records: false,
             dir: dir.to_owned(),
-            arguments,
             children: BTreeMap::new(),
             log_starts: BTreeMap::new(),
-            proxies: BTreeMap::new(),
-            feed: None,
-            witness: None,
-            watch_port: None,
+            taps: BTreeMap::new(),
         })
+    }
+
+    /// Sends the nodes' events to `feed`. Call it before the nodes start.
+    pub(crate) async fn watch(&mut self, feed: &Arc<Feed>) -> Result<(), Failure> {
+        for id in self.ids() {
+            let tap = Tap::open(id, feed.clone()).await;
+            let tap = tap.map_err(|error| Failure::failed(format!("cannot listen: {error}")))?;
+            self.taps.insert(id, tap);
+        }
+        Ok(())
+    }
+
+    /// Partitions a watched node from all others, or reconnects it.
+    pub(crate) fn set_cut(&self, id: u64, is_cut: bool) {
+        if let Some(tap) = self.taps.get(&id) {
+            tap.set_cut(is_cut);
+        }
     }
 
     /// Makes the last node a witness, or leaves it a server. Fails if the data directory has that node in the other role.
     pub(crate) fn choose_witness(&mut self, has_witness: bool) -> Result<(), Failure> {
-        let last = self.peers.len();
-        let (other, kind, remedy) = match has_witness {
-            true => ("store", "server", "remove"),
-            false => ("witness", "witness", "add"),
+        let last = self.servers.len() as u64;
+        let (has_other_role, kind, remedy) = match has_witness {
+            true => (directory::has_server(&self.dir, last), "server", "remove"),
+            false => (
+                directory::of_witness(&self.dir, last).exists(),
+                "witness",
+                "add",
+            ),
         };
-        if self.dir.join(format!("node-{last}.{other}")).exists() {
+        if has_other_role {
             let dir = self.dir.display();
             return Err(Failure::usage(format!(
                 "node {last} is a {kind} in {dir}: {remedy} --witness, or choose another --dir"
             )));
         }
         if has_witness {
-            self.witness = self.peers.pop_last();
+            self.witness = self.servers.pop_last().map(|(id, node)| (id, node.peer));
         }
         Ok(())
     }
 
-    /// Returns the node IDs and addresses of the servers and the witness.
-    fn nodes(&self) -> impl Iterator<Item = (u64, &String)> {
-        let witness = self.witness.iter().map(|(id, address)| (id, address));
-        self.peers
-            .iter()
-            .chain(witness)
-            .map(|(id, address)| (*id, address))
+    /// Returns the node IDs of the servers and the witness.
+    pub(crate) fn ids(&self) -> Vec<u64> {
+        let witness = self.witness.iter().map(|(id, _)| id);
+        self.servers.keys().chain(witness).copied().collect()
     }
 
-    pub(crate) fn has(&self, id: u64) -> bool {
-        self.nodes().any(|it| it.0 == id)
-    }
-
-    /// Starts all nodes. Creates their cluster first, unless a node has run before.
     pub(crate) fn start_all(&mut self) -> Result<(), Failure> {
-        if directory::stores(&self.dir)
-            .iter()
-            .all(|name| name.starts_with("node-1."))
-        {
-            let cannot = |error: &dyn Display| {
-                let message = format!("cannot create a cluster in {}: {error}", self.dir.display());
-                Failure::new(Failure::STORE, message)
-            };
-            data_dir::create(&self.dir).map_err(|error| cannot(&error))?;
-            let voters = self.peers.keys().copied();
-            store::create_cluster(&self.dir, 1, voters).map_err(|error| cannot(&error))?;
-        }
-        let ids: Vec<_> = self.nodes().map(|it| it.0).collect();
-        ids.into_iter().try_for_each(|id| self.start_one(id))
-    }
-
-    async fn start_proxies(&mut self) -> Result<Wires, Failure> {
-        let ends = self
-            .peers
-            .keys()
-            .flat_map(|&from| self.nodes().map(move |(to, at)| ((from, to), at.clone())));
-        let ends: Vec<_> = ends.filter(|((from, to), _)| from != to).collect();
-        let mut wires = Wires::default();
-        for (port, (ends, target)) in free_ports(ends.len())?.into_iter().zip(ends) {
-            wires.lay(ends, port, target).await.map_err(cannot_listen)?;
-            self.proxies.insert(ends, format!("127.0.0.1:{port}"));
-        }
-        Ok(wires)
+        data_dir::create(&self.dir).map_err(|error| {
+            let message = format!("cannot create a cluster in {}: {error}", self.dir.display());
+            Failure::new(Failure::STORE, message)
+        })?;
+        self.ids().into_iter().try_for_each(|id| self.start_one(id))
     }
 
     /// The value of `--peers`.
-    pub(crate) fn peers_argument(&self) -> String {
-        self.peers_of(0)
-    }
-
-    /// The value of `--peers` for node `from`, which reaches its peers through the proxies.
-    fn peers_of(&self, from: u64) -> String {
-        let peers = self.peers.iter().map(|(id, address)| {
-            let proxy = self.proxies.get(&(from, *id));
-            format!("{id}={}", proxy.unwrap_or(address))
-        });
-        peers.collect::<Vec<_>>().join(",")
+    pub(crate) fn peers(&self) -> String {
+        Vec::from_iter(self.servers.values().map(|node| &*node.peer)).join(",")
     }
 
     /// Starts this node, as a child that writes its log to a file beside its store.
     pub(crate) fn start_one(&mut self, id: u64) -> Result<(), Failure> {
         let cannot =
             |error: std::io::Error| Failure::failed(format!("cannot start node {id}: {error}"));
-        data_dir::create(&self.dir).map_err(cannot)?;
         let path = self.log_path(id);
         let log = std::fs::File::options()
             .create(true)
@@ -198,13 +134,24 @@ impl Processes {
             .open(&path);
         let log_start = std::fs::metadata(path).map_or(0, |file| file.len() as usize);
         self.log_starts.insert(id, log_start);
-        let mut command = Command::new(std::env::current_exe().map_err(cannot)?);
-        command.stdout(Stdio::null());
-        match &self.witness {
-            Some((witness, address)) if *witness == id => {
-                self.add_witness_args(&mut command, id, address);
+        let mut command = Command::new(env::current_exe().map_err(cannot)?);
+        // The settings of a production node in this shell must not reach these nodes.
+        for (name, _) in env::vars_os() {
+            if name.to_string_lossy().starts_with("RAFTBARE_") && name != "RAFTBARE_LOG_LEVEL" {
+                command.env_remove(name);
             }
-            _ => self.add_server_args(&mut command, id),
+        }
+        if let Some(tap) = self.taps.get(&id) {
+            tap.attach(&mut command);
+        }
+        command.stdout(Stdio::null());
+        match (self.servers.get(&id), &self.witness) {
+            (Some(server), _) => self.add_server_args(&mut command, id, server),
+            (None, Some((_, address))) => {
+                command.args(["witness", "--address", address, "--dir"]);
+                command.arg(directory::of_witness(&self.dir, id));
+            }
+            (None, None) => return Ok(()),
         }
         command
             .arg("--stop-with-stdin")
@@ -214,37 +161,29 @@ impl Processes {
         // Only this process must receive Ctrl-C, so that it can stop the children itself.
         #[cfg(unix)]
         command.process_group(0);
-        let mut child = command.spawn().map_err(cannot)?;
-        if let (Some(feed), Some(output)) = (&self.feed, child.stdout.take()) {
-            tokio::spawn(feed.clone().follow(id, output));
-        }
-        self.children.insert(id, child);
+        self.children.insert(id, command.spawn().map_err(cannot)?);
         Ok(())
     }
 
-    fn add_server_args(&self, command: &mut Command, id: u64) {
+    fn add_server_args(&self, command: &mut Command, id: u64, own: &Addresses) {
         command
-            .args(["serve", "--id", &id.to_string()])
-            .args(["--peers", &self.peers_of(id)])
-            .arg("--dir")
-            .arg(&self.dir)
-            .args(&self.arguments);
+            .args(["serve", "--data-dir"])
+            .arg(directory::of_server(&self.dir, id))
+            .args(["--peers", &self.peers(), "--address", &own.peer])
+            .args(["--json-api", &own.json_api, "--http", &own.http])
+            // This creates a cluster only if none of the nodes has data.
+            .args(["--allow-bootstrap", "true"]);
         if let Some((witness, address)) = &self.witness {
-            let proxy = self.proxies.get(&(id, *witness)).unwrap_or(address);
-            command.args(["--witness", &format!("{witness}={proxy}")]);
+            command.args(["--witness", &format!("{witness}={address}")]);
         }
-        if self.feed.is_some() {
+        if self.records {
             command
-                .args(["--show", "--snapshot-after", SNAPSHOT_AFTER])
-                .stdout(Stdio::piped());
+                .arg("--record")
+                .arg(self.dir.join(format!("node-{id}.jsonl")));
         }
-    }
-
-    fn add_witness_args(&self, command: &mut Command, id: u64, address: &str) {
-        command
-            .args(["witness", "--address", address, "--dir"])
-            .arg(self.dir.join(format!("node-{id}.witness")))
-            .envs(self.watch_port.map(|it| (WATCH_PORT, it.to_string())));
+        if !self.taps.is_empty() {
+            command.args(["--snapshot-after", SNAPSHOT_AFTER]);
+        }
     }
 
     /// Kills a node, without a graceful shutdown.
@@ -307,48 +246,38 @@ impl Processes {
         }
     }
 
-    /// Returns the last line of a node's log, which says why the node exited.
+    /// Returns why a node has exited: its error, or else the last line of its log.
     pub(crate) fn last_words(&self, id: u64) -> String {
         let log = self.recent_log(id);
-        let last = log.lines().last().unwrap_or_default();
-        last.strip_prefix(ERROR).unwrap_or(last).to_owned()
+        let error = log.lines().rev().find_map(|line| line.strip_prefix(ERROR));
+        error.or(log.lines().last()).unwrap_or_default().to_owned()
     }
 
     /// Returns how many snapshots the nodes have received from leaders, according to their logs.
     pub(crate) fn loaded_snapshots(&self) -> usize {
-        let logs = self.peers.keys().map(|id| {
+        let logs = self.servers.keys().map(|id| {
             let log = std::fs::read_to_string(self.log_path(*id));
             log.unwrap_or_default()
         });
         logs.map(|log| log.matches(SNAPSHOT_LOADED).count()).sum()
     }
 
-    pub(crate) async fn statuses(&self) -> BTreeMap<u64, Option<Status>> {
-        let mut statuses = BTreeMap::new();
-        for (&id, address) in &self.peers {
-            statuses.insert(id, status(address).await.ok());
+    pub(crate) async fn reports(&self) -> BTreeMap<u64, Option<Report>> {
+        let mut reports = BTreeMap::new();
+        for (&id, server) in &self.servers {
+            reports.insert(id, Report::fetch(&server.http).await);
         }
-        statuses
+        reports
     }
 }
 
-fn cannot_listen(error: impl Display) -> Failure {
-    Failure::failed(format!("cannot listen: {error}"))
-}
-
-/// Returns ports from 10000 to 19999 that are currently free. The test kit and outgoing connections use higher ports.
-pub fn free_ports(count: usize) -> Result<Vec<u16>, Failure> {
-    use std::hash::{BuildHasher, RandomState};
-    let mut listeners = Vec::new();
-    for _ in 0..10_000 {
-        let random = RandomState::new().hash_one(());
-        let port = 10_000 + u16::try_from(random % 10_000).unwrap_or_default();
-        if let Ok(listener) = TcpListener::bind(("127.0.0.1", port)) {
-            listeners.push((port, listener));
-        }
-        if listeners.len() == count {
-            return Ok(listeners.iter().map(|&(port, _)| port).collect());
+/// Connects a client whose requests take at most `limit`. The nodes may take that long to start, too.
+pub(crate) async fn client(peers: String, limit: Duration) -> Result<Client<Pairs>, Failure> {
+    let started = Instant::now();
+    loop {
+        match Client::open([&peers]).await {
+            Err(Error::Unreachable(_)) if started.elapsed() < limit => {}
+            opened => return Ok(opened?.with_timeout(limit)),
         }
     }
-    Err(Failure::failed("no port is free"))
 }

@@ -1,46 +1,99 @@
 //! [`Table`]: the status table of `cluster`, with one row per node.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
-use crate::client::findings;
-use crate::client::witness::{self, WitnessRecord};
+use crate::lab::probe::{Report, WitnessRecord};
 use crate::lab::processes::Processes;
-use crate::protocol::Status;
-use crate::protocol::witnesses::State;
 
 #[derive(Debug, Default)]
 pub(crate) struct Table {
-    /// The status of each server. `None` if it did not respond.
-    pub(crate) statuses: BTreeMap<u64, Option<Status>>,
+    /// The report of each server. `None` if it did not respond.
+    pub(crate) reports: BTreeMap<u64, Option<Report>>,
     /// The witness's node ID, and its record if it responded.
     witness: Option<(u64, Option<WitnessRecord>)>,
-    /// The state of the witness, from the best-informed server.
-    state: Option<State>,
-    /// The leader's explanations of recent leader changes, with their terms.
-    pub(crate) leader_changes: Vec<(u64, String)>,
+}
+
+/// What a witness does, as a server sees it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum State {
+    /// A follower knows no more than this.
+    Votes,
+    /// Both servers keep up.
+    Rests,
+    StandsIn,
+    /// Only this server has the newest writes.
+    WaitsFor(u64),
+    Unusable,
+    NotAdded,
+}
+
+impl State {
+    fn of(witness: u64, report: &Report) -> Self {
+        let found =
+            report
+                .problems
+                .iter()
+                .filter_map(|problem| match (&*problem.kind, problem.node) {
+                    ("witness_in_use", _) => Some(Self::StandsIn),
+                    ("witness_ahead", Some(server)) => Some(Self::WaitsFor(server)),
+                    ("witness_storage_slow" | "witness_surplus", _) => None,
+                    (_, node) => (node == Some(witness)).then_some(Self::Unusable),
+                });
+        match found.max_by_key(|&state| state == Self::Unusable) {
+            _ if report.members.iter().all(|member| !member.is_witness) => Self::NotAdded,
+            Some(state) => state,
+            None if report.leads() => Self::Rests,
+            None => Self::Votes,
+        }
+    }
+}
+
+impl fmt::Display for State {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Votes => f.write_str("votes"),
+            Self::Rests => f.write_str("rests"),
+            Self::StandsIn => f.write_str("stands in for a server"),
+            Self::WaitsFor(id) => write!(f, "waits for node {id}"),
+            Self::Unusable => f.write_str("cannot be used"),
+            Self::NotAdded => f.write_str("is not a member"),
+        }
+    }
 }
 
 impl Table {
     /// Queries all nodes.
     pub(crate) async fn fetch(processes: &Processes) -> Self {
-        let mut table = Self::default();
-        for (&id, address) in &processes.peers {
-            let (status, found) = findings(address).await.ok().unzip();
-            let found = found.unwrap_or_default();
-            let leads = status.as_ref().is_some_and(|it| it.role == "leader");
-            if leads || table.state.is_none_or(|it| it == State::Votes) {
-                let witness = found.witnesses.all.first();
-                table.state = witness.map(|it| it.state).or(table.state);
-            }
-            if leads {
-                table.leader_changes = found.leader_changes;
-            }
-            table.statuses.insert(id, status);
-        }
-        if let Some((id, address)) = &processes.witness {
-            table.witness = Some((*id, witness::fetch_record(address).await));
-        }
-        table
+        let reports = processes.reports().await;
+        let witness = match &processes.witness {
+            Some((id, address)) => Some((*id, WitnessRecord::fetch(address).await)),
+            None => None,
+        };
+        Self { reports, witness }
+    }
+
+    /// Returns the place and the report of the leader. A paused leader that has just returned has an older term.
+    pub(crate) fn leader(&self) -> Option<(u64, &Report)> {
+        let reports = self
+            .reports
+            .iter()
+            .filter_map(|(&id, report)| Some((id, report.as_ref()?)));
+        reports
+            .filter(|(_, report)| report.leads())
+            .max_by_key(|(_, report)| report.term)
+    }
+
+    /// Returns the state of the witness, from the best-informed server.
+    fn state(&self) -> Option<State> {
+        let (witness, _) = self.witness?;
+        let leader = self.leader().map(|(_, report)| State::of(witness, report));
+        let mut all = self
+            .reports
+            .values()
+            .flatten()
+            .map(|report| State::of(witness, report));
+        leader.or_else(|| all.find(|&state| state != State::Votes))
     }
 
     pub(crate) fn text(
@@ -49,18 +102,19 @@ impl Table {
         elapsed: u64,
         news: &str,
     ) -> String {
-        let newest = self.statuses.values().flatten().map(|it| it.commit).max();
+        let newest = self
+            .reports
+            .values()
+            .flatten()
+            .map(Report::commit_index)
+            .max();
         let mut text = format!(
             "\n{elapsed:>4} s  node  process  role       term    commit   lag  snapshot  {news}"
         );
         text.truncate(text.trim_end().len());
-        let servers = self.statuses.iter().map(|(id, status)| {
-            (
-                *id,
-                status
-                    .as_ref()
-                    .map(|it| server_row(it, newest.unwrap_or_default())),
-            )
+        let servers = self.reports.iter().map(|(id, report)| {
+            let row = |report| server_row(report, newest.unwrap_or_default());
+            (*id, report.as_ref().map(row))
         });
         let witness = self
             .witness
@@ -71,7 +125,7 @@ impl Table {
             text += &format!("\n{id:>12}  {process:>7}  {row}");
         }
         // These lines must not wrap: the next table is written over them.
-        match self.state {
+        match self.state() {
             Some(State::StandsIn) => {
                 text +=
                     "\n        New writes are on one disk, so the other server cannot take over.";
@@ -89,7 +143,7 @@ impl Table {
     fn witness_row(&self, record: WitnessRecord) -> String {
         match record {
             WitnessRecord::Position { term, .. } => {
-                let state = self.state.unwrap_or(State::Votes);
+                let state = self.state().unwrap_or(State::Votes);
                 format!("witness    {term:>4}  no commands; {state}")
             }
             WitnessRecord::Nothing => format!("witness       -  no commands; {}", State::NotAdded),
@@ -97,34 +151,31 @@ impl Table {
     }
 }
 
-fn server_row(status: &Status, newest: u64) -> String {
-    let mut row = format!(
-        "{:<9}  {:>4}  {:>8}  {:>4}  {:>8}",
-        status.role,
-        status.term,
-        status.commit,
-        newest - status.commit,
-        status.snapshot
-    );
-    if let Some((received, all)) = status.receiving {
-        row += &format!("  takes a snapshot: {} %", 100 * received / all.max(1));
-    }
-    row
+fn server_row(report: &Report, newest: u64) -> String {
+    let commit = report.commit_index();
+    format!(
+        "{:<9}  {:>4}  {commit:>8}  {:>4}  {:>8}",
+        report.role,
+        report.term,
+        newest - commit,
+        report.snapshot_index()
+    )
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::lab::probe::{Member, Problem};
 
-    fn status(id: u64, role: &str, commit: u64) -> (u64, Option<Status>) {
-        let status = Status {
+    fn report(id: u64, role: &str, commit: u64) -> Report {
+        Report {
             id,
             role: role.into(),
             term: 7,
-            commit,
-            ..Status::default()
-        };
-        (id, Some(status))
+            members: vec![Member { is_witness: true }],
+            metrics: format!("# HELP raftbare_commit_index 1\nraftbare_commit_index {commit}\n"),
+            ..Report::default()
+        }
     }
 
     /// Returns the lines after the header, with single spaces.
@@ -138,9 +189,9 @@ mod tests {
     #[test]
     fn the_table_tells_role_term_commit_and_lag() {
         let table = Table {
-            statuses: [
-                status(1, "leader", 40),
-                status(2, "follower", 38),
+            reports: [
+                (1, Some(report(1, "leader", 40))),
+                (2, Some(report(2, "follower", 38))),
                 (3, None),
             ]
             .into(),
@@ -158,15 +209,30 @@ mod tests {
 
     #[test]
     fn the_table_tells_when_the_cluster_depends_on_one_server() {
-        let rows = |state| {
+        let rows = |role, problem: Option<(&str, u64)>| {
+            let mut report = report(1, role, 9);
+            report.problems.extend(problem.map(|(kind, node)| Problem {
+                kind: kind.into(),
+                node: Some(node),
+                message: String::new(),
+            }));
             rows(&Table {
+                reports: [(1, Some(report))].into(),
                 witness: Some((3, Some(WitnessRecord::Position { term: 7, index: 9 }))),
-                state: Some(state),
-                ..Table::default()
             })
         };
-        assert_eq!(rows(State::Rests), ["3 - witness 7 no commands; rests"]);
-        assert!(rows(State::StandsIn)[1].starts_with("New writes are on one disk"));
-        assert!(rows(State::WaitsFor(2))[1].starts_with("Only node 2 has the newest writes"));
+        assert_eq!(
+            rows("leader", None)[1..],
+            ["3 - witness 7 no commands; rests"]
+        );
+        assert!(rows("leader", Some(("unreachable", 3)))[1].ends_with("cannot be used"));
+        assert!(
+            rows("leader", Some(("witness_in_use", 3)))[2]
+                .starts_with("New writes are on one disk")
+        );
+        assert!(
+            rows("follower", Some(("witness_ahead", 2)))[2]
+                .starts_with("Only node 2 has the newest writes")
+        );
     }
 }

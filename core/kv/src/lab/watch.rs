@@ -14,9 +14,11 @@ mod feed;
 mod http;
 mod page;
 mod site;
+mod tap;
 
 pub(crate) use feed::Feed;
 pub(crate) use site::{Act, Verb};
+pub(crate) use tap::Tap;
 
 use site::Site;
 

@@ -6,16 +6,13 @@ use std::process::{ExitStatus, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftbare_server::custom::WATCH_PORT;
 use tokio::io::AsyncWriteExt as _;
-use tokio::net::TcpListener;
 use tokio::process::{Child, Command};
 use tokio::sync::mpsc::{Receiver, channel};
-use tokio::sync::watch as state;
 use tokio::time::{sleep, timeout};
 use tracing::warn;
 
-use crate::lab::watch::{self, Act, Feed, Verb};
+use crate::lab::watch::{self, Act, Feed, Tap, Verb};
 use crate::util::failure::Failure;
 use crate::util::output::print_line;
 use crate::util::signals::StopSignals;
@@ -92,39 +89,30 @@ struct Node {
     id: u64,
     command: Command,
     child: Option<Child>,
-    is_cut: state::Sender<bool>,
-    feed: Arc<Feed>,
+    tap: Tap,
 }
 
 impl Node {
     async fn start(id: u64, words: &[String], feed: Arc<Feed>) -> io::Result<Self> {
         let (program, arguments) = words.split_first().ok_or(io::ErrorKind::InvalidInput)?;
-        let listener = TcpListener::bind(("127.0.0.1", 0)).await?;
         let mut command = Command::new(program);
-        command
-            .args(arguments)
-            .env(WATCH_PORT, listener.local_addr()?.port().to_string());
+        let tap = Tap::open(id, feed).await?;
+        tap.attach(command.args(arguments));
         command.stdin(Stdio::piped()).kill_on_drop(true);
         // Only this process must receive Ctrl-C, so that it can stop the children itself.
         #[cfg(unix)]
         command.process_group(0);
-        let is_cut = state::Sender::new(false);
-        tokio::spawn(follow(id, listener, feed.clone(), is_cut.subscribe()));
         Ok(Self {
             id,
             child: Some(command.spawn()?),
             command,
-            is_cut,
-            feed,
+            tap,
         })
     }
 
     async fn act(&mut self, verb: Verb) -> io::Result<()> {
         match (verb, &mut self.child) {
-            (Verb::Cut | Verb::Mend, _) => {
-                self.is_cut.send_replace(verb == Verb::Cut);
-                self.feed.set_cut(self.id, verb == Verb::Cut);
-            }
+            (Verb::Cut | Verb::Mend, _) => self.tap.set_cut(verb == Verb::Cut),
             (Verb::Start, None) => self.child = Some(self.command.spawn()?),
             (Verb::Kill | Verb::Stop, Some(child)) => {
                 // `wait` closes the child's standard input, which many applications treat as a request to shut down.
@@ -145,40 +133,5 @@ impl Node {
         let status = self.child.as_mut()?.try_wait().ok()??;
         self.child = None;
         status.code().map(|_| status)
-    }
-}
-
-/// Reads the recording of each incarnation of a node, and tells the node whether it is partitioned.
-async fn follow(
-    id: u64,
-    listener: TcpListener,
-    feed: Arc<Feed>,
-    mut is_cut: state::Receiver<bool>,
-) {
-    let mut accepted = match timeout(Duration::from_secs(10), listener.accept()).await {
-        Ok(accepted) => accepted,
-        Err(_) => {
-            warn!(
-                id,
-                "this process has not started a service of raftbare-server yet"
-            );
-            listener.accept().await
-        }
-    };
-    while let Ok((mut stream, _)) = accepted {
-        let (recording, mut back) = stream.split();
-        is_cut.mark_changed();
-        let send = async {
-            while is_cut.changed().await.is_ok() {
-                let byte = u8::from(*is_cut.borrow());
-                // If the process is gone, its recording ends, too.
-                let _ = back.write_u8(byte).await;
-            }
-        };
-        tokio::select! {
-            () = feed.clone().follow(id, recording) => {}
-            () = send => return,
-        }
-        accepted = listener.accept().await;
     }
 }

@@ -2,13 +2,8 @@
 
 use std::fmt;
 
-use raftbare_server::internal::listen::unless_protected;
 use raftbare_server::internal::text::one_line;
-use raftbare_server::{Problem, Stop};
-
-/// The ways to start a node whose address is not loopback.
-pub(crate) const LOOPBACK_ONLY: &str = "raftbare-kv has no TLS, so use a loopback address, or pass --trusted-network if only trusted \
-                                        machines can reach the port";
+use raftbare_server::{Error, Stop};
 
 /// Why a subcommand failed: a message for the operator, and an exit code for scripts.
 #[doc(alias = "Error")]
@@ -46,18 +41,16 @@ impl Failure {
 
 impl From<Stop> for Failure {
     fn from(stop: Stop) -> Self {
-        let code = if stop.is_unreadable_data() {
-            Self::STORE
-        } else {
-            stop.exit_code()
-        };
-        let message = one_line(stop).replace(
-            "move that directory aside, and start the node with its peer list, or else with `join` and a node ID that was never used",
-            "run `serve` with an --id that was never used, and `add-node`",
-        );
-        // A witness would advise TLS.
-        let advice = unless_protected(false, false).unwrap_or_default();
-        Self::new(code, message.replace(advice, LOOPBACK_ONLY))
+        let message = one_line(&stop)
+            .replace("`trusted_network`", "--trusted-network")
+            .replace("`tls`", "--tls-ca, --tls-certificate and --tls-key");
+        Self::new(stop.exit_code(), message)
+    }
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        Self::failed(error.to_string())
     }
 }
 
@@ -68,13 +61,3 @@ impl fmt::Display for Failure {
 }
 
 impl std::error::Error for Failure {}
-
-/// Describes a problem, with a remedy in terms of this binary's subcommands.
-pub(crate) fn explain(problem: Problem) -> String {
-    match problem {
-        Problem::NotJoined => "this node is not a member of a cluster: it waits for `add-node`, or for the node at which `raftbare-kv init` has created a new cluster. If it has had data, check its volume and --data-dir".into(),
-        Problem::WitnessAhead { node } => format!("this node lacks log entries that node {node} has committed with the witness, so the cluster waits: start node {node}. If it is lost, `recover` gives up any writes among them"),
-        Problem::Troubled { .. } => raftbare_server::Finding::of(problem).to_string(),
-        other => other.to_string(),
-    }
-}

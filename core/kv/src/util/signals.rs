@@ -48,10 +48,15 @@ fn cannot_install(error: impl Display) -> Failure {
 
 async fn end_of_stdin() {
     let (ended, end) = oneshot::channel();
+    at_end_of_stdin(move || _ = ended.send(()));
+    let _ = end.await;
+}
+
+/// Calls `then` on another thread when standard input closes.
+pub(crate) fn at_end_of_stdin(then: impl FnOnce() + Send + 'static) {
     // A read from standard input cannot be cancelled, so it needs a detached thread.
     thread::spawn(move || {
         let _ = io::copy(&mut io::stdin(), &mut io::sink());
-        let _ = ended.send(());
+        then();
     });
-    let _ = end.await;
 }

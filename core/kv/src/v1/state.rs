@@ -8,7 +8,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::pairs::Pairs;
 pub use crate::pairs::{Outcome, Write};
-pub use crate::protocol::encode;
+
+/// Encodes a command or an outcome.
+pub fn encode(value: &impl Serialize) -> Vec<u8> {
+    postcard::to_allocvec(value).expect("a Vec has room")
+}
 
 /// A command in the log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,7 +57,7 @@ pub struct State {
     applied: u64,
     pub(super) pairs: Pairs,
     pub(super) sessions: BTreeMap<u64, Session>,
-    pub(super) addresses: BTreeMap<u64, String>,
+    addresses: BTreeMap<u64, String>,
     #[serde(skip)]
     keeps_many_sessions: bool,
 }

@@ -10,7 +10,6 @@ use raftbare_service::engine::{Member, MemberState, Membership, member_entry, me
 
 #[cfg(feature = "ctl")]
 mod inspect;
-mod quorum;
 
 use crate::cluster::last_copy;
 use crate::cluster::witness_links::{WitnessEndpoint, is_of_cluster};
@@ -83,16 +82,13 @@ pub fn recover_without_witness(
 
 /// A recovery that is validated, but has written nothing yet.
 pub(crate) struct Recovery {
-    store: Box<dyn Store>,
+    store: LogStore,
     replica: Replica<Payload>,
     /// The members that the recovery removes, including the witnesses.
     removed: Vec<Member>,
     /// The witnesses that must be dismissed first, to fence the other servers.
     witnesses: Vec<Member>,
     membership: Membership,
-    /// A member that the membership lacks, so that it has no address at which to check it. The key-value server registers a
-    /// member only once that member has answered its leader.
-    pub(crate) unregistered: Option<u64>,
     /// The marker of a node that has stopped because the others lack its writes. Their newer logs then do not count.
     pub(crate) last_copy: Option<PathBuf>,
 }
@@ -105,20 +101,6 @@ impl Recovery {
             crate::storage::database::check_recovery(data_dir, &stored)
                 .map_err(|it| cannot(id, it.into_stop()))?;
         }
-        Ok(Self::of(id, (Box::new(store), stored), others)?.in_directory(data_dir))
-    }
-
-    /// Looks for the marker of a last copy in the data directory of this node.
-    pub(crate) fn in_directory(mut self, data_dir: &Path) -> Self {
-        self.last_copy = last_copy::marker(&data_dir.join(STORE), self.replica.node().id());
-        self
-    }
-
-    pub(crate) fn of(
-        id: u64,
-        (store, stored): (Box<dyn Store>, Stored<Payload>),
-        others: &[u64],
-    ) -> Result<Self, Stop> {
         let len = stored.snapshot.as_ref().map_or(0, Snapshot::len);
         let len = usize::try_from(len)
             .unwrap_or(usize::MAX)
@@ -155,11 +137,7 @@ impl Recovery {
         });
         Ok(Self {
             removed: removed.collect(),
-            unregistered: others
-                .iter()
-                .copied()
-                .find(|id| membership.get(*id).is_none()),
-            last_copy: None,
+            last_copy: last_copy::marker(&data_dir.join(STORE)),
             membership,
             store,
             replica,
@@ -247,7 +225,7 @@ impl Recovery {
 
     pub(crate) fn finish(mut self) -> Result<(), Stop> {
         let id = self.replica.node().id().get();
-        append_members(self.replica, self.removed, &mut *self.store)
+        append_members(self.replica, self.removed, &mut self.store)
             .map_err(|error| cannot(id, error.into_stop()))?;
         // The marker goes last, so that a crash leaves no member of the old cluster without it.
         if let Some(marker) = self.last_copy {

@@ -13,7 +13,7 @@ use crate::storage::data_dir;
 #[cfg(feature = "sqlite")]
 use crate::storage::database;
 use crate::storage::log::Payload;
-use crate::storage::log::{LogStore, Owner, Store as _, StoreError};
+use crate::storage::log::{LogStore, Store as _, StoreError};
 use crate::storage::markers;
 use crate::storage::open::{STORE, owner};
 use crate::{Stop, StopKind};
@@ -89,7 +89,7 @@ fn cannot(file: &Path, stop: Stop) -> Stop {
 }
 
 fn restore_any(file: &Path, id: u64, data_dir: &Path) -> Result<(), Stop> {
-    restore_into(file, data_dir, &data_dir.join(STORE), owner(id))
+    restore_into(file, data_dir, id)
 }
 
 pub(crate) fn check_no_store(path: &Path) -> Result<(), Stop> {
@@ -101,15 +101,11 @@ pub(crate) fn check_no_store(path: &Path) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Creates the store at `path`, inside the data directory.
-pub(crate) fn restore_into(
-    file: &Path,
-    data_dir: &Path,
-    path: &Path,
-    owner: Owner,
-) -> Result<(), Stop> {
+/// Creates the store of node `id` in the data directory.
+pub(crate) fn restore_into(file: &Path, data_dir: &Path, id: u64) -> Result<(), Stop> {
+    let (path, owner) = (&data_dir.join(STORE), owner(id));
     check_no_store(path)?;
-    let (id, unfinished) = (owner.id.get(), LogStore::unfinished(path));
+    let unfinished = LogStore::unfinished(path);
     #[cfg(feature = "sqlite")]
     if database::is_sqlite_file(file) {
         return make_with_database(data_dir, path, owner, || database::restore(file, data_dir));
@@ -130,7 +126,7 @@ pub(crate) fn restore_into(
 pub(crate) fn make_with_database(
     data_dir: &Path,
     path: &Path,
-    owner: Owner,
+    owner: crate::storage::log::Owner,
     create: impl FnOnce() -> Result<database::Restored, StoreError>,
 ) -> Result<(), Stop> {
     let (id, unfinished) = (owner.id.get(), LogStore::unfinished(path));

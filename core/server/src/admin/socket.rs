@@ -8,7 +8,7 @@ use tracing::warn;
 use crate::net::stream::Stream;
 use crate::util::tasks::{Task, task};
 
-/// The name of the socket. Nodes that share a directory insert their node ID before the extension.
+/// The name of the socket.
 pub(crate) const NAME: &str = "admin.sock";
 
 /// Serves the socket at `path` until the returned task is dropped. A failure is only logged: the node works without it.

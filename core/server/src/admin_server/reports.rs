@@ -57,14 +57,8 @@ pub(super) async fn view(handle: &NodeHandle, config: &AdminConfig) -> View {
 pub(super) async fn observe(handle: &NodeHandle, config: &AdminConfig) -> Vec<Observation> {
     let (peers, info) = (&handle.peers, handle.peers.identity.info());
     let view = view(handle, config).await;
-    // Without a membership, only its routes lead a key-value server to its cluster.
-    let routes = Vec::from_iter(peers.routes.values().filter(|_| !view.has_data()));
-    // The key-value server advertises no address, but has a route to itself.
-    let advertised = Some(info.address.clone()).filter(|it| !it.is_empty());
     let own = Observation {
-        address: advertised
-            .or_else(|| peers.routes.get(&info.id).cloned())
-            .unwrap_or_default(),
+        address: info.address.clone(),
         answer: Answer::Server(view),
     };
     let is_claimed = handle
@@ -73,8 +67,7 @@ pub(super) async fn observe(handle: &NodeHandle, config: &AdminConfig) -> Vec<Ob
         .iter()
         .any(|it| kind_of(*it) == Kind::ListedElsewhere);
     let claimant = lock(&peers.claimant).clone().filter(|_| is_claimed);
-    let configured = config.configured.iter().chain(routes);
-    let addresses = configured.cloned().chain(claimant).collect();
+    let addresses = config.configured.iter().cloned().chain(claimant).collect();
     let observer = Observer {
         service: handle.machine.service_name,
         own: Some(info),

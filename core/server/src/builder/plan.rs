@@ -47,7 +47,6 @@ impl Settings {
             id: self.id,
             address: own.unwrap_or_default(),
             initial_cluster: nodes,
-            routes: BTreeMap::new(),
             witnesses,
             join,
             peer_list: self.peers.unwrap_or_default(),
@@ -83,7 +82,6 @@ impl Settings {
             open,
             allows_bootstrap,
             has_quarantine: self.has_quarantine,
-            dialect: None,
             holds_upgrades: self.holds_upgrades,
             record: self.record,
             recording: Recorders::default(),
@@ -132,8 +130,7 @@ impl Settings {
         options.timeout_ms = u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX);
         // There are four queues: local calls, local queries, client requests and client queries.
         options.max_requests = 4 * QueueLimit::PERMITS + MAX_PROBES;
-        // The size of the log usually triggers a snapshot before this count does.
-        options.driver.replica.snapshot_after = 1_000_000;
+        options.driver.replica.snapshot_after = self.snapshot_after;
         (self.machine.backend.configure)(&mut options);
         timing.configure(&mut options);
         options

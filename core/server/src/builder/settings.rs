@@ -25,7 +25,7 @@ use crate::node::launch::{RunNode, start};
 use crate::rpc::web::{self, Web};
 use crate::service::handle::NodeHandle;
 use crate::storage::data_dir;
-use crate::storage::log::LogStore;
+use crate::storage::log::{LogStore, Store};
 use crate::storage::open::{Open, OpenStore, STORE, open, stored_id};
 #[cfg(feature = "http")]
 use crate::telemetry::http::HttpServer;
@@ -58,6 +58,8 @@ pub(super) struct Settings {
     pub(super) timeout: Duration,
     pub(super) election_timeout: Duration,
     pub(super) max_command: usize,
+    pub(super) snapshot_after: u64,
+    pub(super) wrap_store: fn(LogStore) -> Box<dyn Store>,
     pub(super) tls: Option<Tls>,
     pub(super) is_network_trusted: bool,
     pub(super) is_admin_remote: bool,
@@ -103,6 +105,9 @@ impl Settings {
             timeout: Duration::from_secs(10),
             election_timeout: Duration::from_millis(Timing::DEFAULT.election_ms()),
             max_command: 1 << 20,
+            // The size of the log usually triggers a snapshot before this count does.
+            snapshot_after: 1_000_000,
+            wrap_store: |store| Box::new(store),
             tls: None,
             is_network_trusted: false,
             is_admin_remote: false,
@@ -179,6 +184,7 @@ impl Settings {
         let (id, data_dir, machine) = (self.id, self.data_dir.clone(), self.machine);
         let needs_data = !self.allows_bootstrap() && self.join.is_none();
         let accepted_order = self.accepted_command_order.clone();
+        let wrap_store = self.wrap_store;
         let open = move || {
             // Check before `open`, which would create a store in the empty mount point.
             if needs_data && matches!(LogStore::exists(&data_dir.join(STORE)), Ok(false)) {
@@ -188,7 +194,7 @@ impl Settings {
             let record_binary =
                 machine.check_store(data_dir.join(STORE), &opened, accepted_order.as_deref())?;
             Ok(OpenStore {
-                store: Box::new(opened.0),
+                store: wrap_store(opened.0),
                 stored: opened.1,
                 record_binary: Box::new(record_binary),
             })

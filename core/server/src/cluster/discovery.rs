@@ -204,7 +204,15 @@ impl Discovery {
                 .peers
                 .identity
                 .with_membership(|it| Some(it.get(peer.id)?.store));
-            if store == Some(peer.store) {
+            // A member that has never registered has no store ID yet. The handshake of a link checks its cluster.
+            let is_member = || {
+                self.status
+                    .borrow()
+                    .members
+                    .iter()
+                    .any(|it| it.id == peer.id)
+            };
+            if store.map_or_else(is_member, |store| store == peer.store) {
                 self.gossip.push((peer.id, address.clone()));
             }
         }
@@ -294,7 +302,7 @@ impl Discovery {
 /// Tries a peer's current address, and then the other candidates.
 async fn search(peers: &Peers, id: u64, mut hints: BTreeSet<String>) -> Result<Found, Failure> {
     let current = peers.links.address(id).unwrap_or_default();
-    hints.retain(|it| *it != current && !peers.routes.contains_key(&id));
+    hints.retain(|it| *it != current);
     let failure = match probe(peers, id, &current).await {
         Ok(found) => return Ok(found),
         Err(failure) => failure,

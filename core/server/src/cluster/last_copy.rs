@@ -1,20 +1,19 @@
 //! Stops a node that may have the last copy of acknowledged writes, and keeps it stopped.
 //!
 //! The replica seals its log, but not a database beside it. So the node stops at once, and writes
-//! a marker beside that of a [removal](super::removal): the empty file `store/last-copy`, or `node-ID.last-copy`. Only `recover`
+//! a marker beside that of a [removal](super::removal): the empty file `store/last-copy`. Only `recover`
 //! deletes it.
 
 use std::path::{Path, PathBuf};
 
+use raftbare::Node;
 use raftbare::replica::SEAL;
-use raftbare::{Node, NodeId};
 use tracing::warn;
 
-use super::removal::path;
 use crate::storage::atomic_file::replace;
 use crate::{Stop, StopKind};
 
-const MARKER: &str = "last-copy";
+pub(crate) const MARKER: &str = "last-copy";
 
 /// Writes the marker and returns the reason to stop, if the leader lacks writes that this node has committed.
 ///
@@ -23,20 +22,20 @@ pub(crate) fn stop_if_sealed(store: &Path, node: &Node) -> Result<(), Stop> {
     if node.voted_for() != Some(SEAL) {
         return Ok(());
     }
-    if let Err(error) = replace(&path(store, node.id(), MARKER), &[]) {
+    if let Err(error) = replace(&store.join(MARKER), &[]) {
         warn!(%error, "cannot write the marker of the last copy: do not restart this node");
     }
     Err(reason(store, node))
 }
 
 /// Returns the file which says that this node has stopped for this reason, if that file exists.
-pub(crate) fn marker(store: &Path, id: NodeId) -> Option<PathBuf> {
-    Some(path(store, id, MARKER)).filter(|marker| marker.exists())
+pub(crate) fn marker(store: &Path) -> Option<PathBuf> {
+    Some(store.join(MARKER)).filter(|marker| marker.exists())
 }
 
 /// Refuses the start of a node with the marker, even if it is the only member: a member of its former cluster can still call it.
 pub(crate) fn check(store: &Path, node: &Node) -> Result<(), Stop> {
-    match marker(store, node.id()) {
+    match marker(store) {
         Some(_) => Err(reason(store, node)),
         None => Ok(()),
     }

@@ -1,6 +1,5 @@
 //! Collects a node's problems, tells which of them exclude it from its cluster, and logs them.
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use raftbare::NodeId;
@@ -14,7 +13,6 @@ use tracing::{Level, info, warn};
 use crate::cluster::problem_table::{Kind, OUTRUN};
 use crate::cluster::routine::{ROUTINE_LIMIT, is_routine, summary};
 use crate::cluster::status::problem_kind::{kind_of, shown};
-use crate::net::handshake::verify_peer::Identity;
 use crate::{Finding, Status};
 
 /// Returns the problems of the replica and of its membership, followed by those from peer discovery.
@@ -144,17 +142,14 @@ pub(crate) fn is_quarantine(problem: &Problem) -> bool {
 
 /// Logs each problem that is present in two samples a second apart, and logs when it is resolved. A [routine](super::routine)
 /// problem becomes a warning only if it lasts.
-pub(crate) async fn log(identity: Arc<Identity>, status: watch::Receiver<Status>) {
-    let id = identity.id();
-    let explain = |problem| Some(identity.dialect.as_ref()?.explain(problem));
-    let brief = |problem| explain(problem).unwrap_or_else(|| summary(problem));
+pub(crate) async fn log(id: u64, status: watch::Receiver<Status>) {
     let mut present = Vec::<Sighting>::new();
     loop {
         sleep(Duration::from_secs(1)).await;
         let now = Vec::from_iter(shown(&status.borrow().problems));
         for gone in present.extract_if(.., |it| !now.contains(&it.problem)) {
             if gone.logged.is_some() {
-                info!(id, problem = %brief(gone.problem), "a problem is resolved");
+                info!(id, problem = %summary(gone.problem), "a problem is resolved");
             }
         }
         for sighting in &mut present {
@@ -166,10 +161,9 @@ pub(crate) async fn log(identity: Arc<Identity>, status: watch::Receiver<Status>
             }
             let kind = kind_of(problem).label();
             if is_fault {
-                let text = explain(problem).unwrap_or_else(|| Finding::of(problem).to_string());
-                warn!(id, kind, "{text}");
+                warn!(id, kind, "{}", Finding::of(problem));
             } else {
-                info!(id, kind, "{}", brief(problem));
+                info!(id, kind, "{}", summary(problem));
             }
         }
         for problem in now {

@@ -4,11 +4,11 @@
 //! Otherwise the removed members could restart, and form the old cluster again while the recovered node is down. They would
 //! stop at their next contact with that node, whose cluster lacks the writes that they have acknowledged meanwhile.
 //!
-//! The marker is the empty file `store/removed`. The key-value server has `node-ID.removed` instead.
+//! The marker is the empty file `store/removed`.
 
 use std::path::{Path, PathBuf};
 
-use raftbare::{Node, NodeId};
+use raftbare::Node;
 use tracing::warn;
 
 use crate::storage::atomic_file::replace;
@@ -22,28 +22,20 @@ const MARKER: &str = "removed";
 pub(crate) fn remember(store: &Path, node: &Node, stop: &Stop) {
     if stop.kind() == StopKind::Removed
         && node.config().voters.contains(&node.id())
-        && let Err(error) = replace(&path(store, node.id(), MARKER), &[])
+        && let Err(error) = replace(&store.join(MARKER), &[])
     {
         warn!(%error, "cannot write the removal marker: do not restart this node");
     }
 }
 
 /// Returns the file which says that this node was removed, if that file exists.
-pub(crate) fn marker(store: &Path, node: &Node) -> Option<PathBuf> {
-    Some(path(store, node.id(), MARKER)).filter(|it| it.exists())
-}
-
-/// Returns the path of a marker. A custom node has no such store directory, and can share its data directory with other nodes.
-pub(super) fn path(store: &Path, id: NodeId, marker: &str) -> PathBuf {
-    match store.is_dir() {
-        true => store.join(marker),
-        false => store.with_file_name(format!("node-{id}.{marker}")),
-    }
+pub(crate) fn marker(store: &Path) -> Option<PathBuf> {
+    Some(store.join(MARKER)).filter(|it| it.exists())
 }
 
 /// Returns the reason to stop for a node that was removed, unless it was itself recovered since.
 pub(crate) fn check(store: &Path, node: &Node) -> Result<(), Stop> {
-    let Some(marker) = marker(store, node) else {
+    let Some(marker) = marker(store) else {
         return Ok(());
     };
     if node.peers().next().is_none() {

@@ -25,6 +25,7 @@ mod endpoint;
 mod serial;
 mod verify_witness;
 
+pub use endpoint::record_at;
 pub(crate) use endpoint::{WitnessEndpoint, WitnessStream};
 pub(crate) use verify_witness::{Verdict, WitnessReport, is_of_cluster};
 

@@ -14,7 +14,7 @@ pub mod checksum {
 }
 
 pub mod disk {
-    pub use crate::storage::disk::{SNAPSHOT_LOADED, StoreTimes};
+    pub use crate::storage::disk::SNAPSHOT_LOADED;
 }
 
 pub mod data_dir {
@@ -43,8 +43,13 @@ pub mod log {
     pub use crate::telemetry::log::{EscapedFields, LEVELS, LevelFilter, parse_level, subscriber};
 }
 
+pub mod peer_list {
+    pub use crate::net::peer_list::parse;
+}
+
 pub mod recorder {
     pub use crate::telemetry::recorder::{EventKind, Recorder, line_about};
+    pub use crate::telemetry::watch_feed::WATCH_PORT;
 }
 
 pub mod signals {
@@ -67,5 +72,11 @@ pub mod text {
 }
 
 pub mod tls {
+    #[cfg(feature = "ctl")]
+    pub use crate::ctl::TlsFlags;
     pub use crate::net::tls::Tls;
+}
+
+pub mod witness {
+    pub use crate::cluster::witness_links::record_at;
 }

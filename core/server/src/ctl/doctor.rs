@@ -5,13 +5,11 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::key_value::{self, KeyValue};
 use super::output::{Failure, Outcome, print, spinner};
 use super::status::{exit, summary};
 use super::target::{Target, command_line, program};
 use crate::Action;
 use crate::admin::protocol::Request;
-use crate::admin::socket;
 use crate::cluster::problem_table::Kind;
 use crate::doctor::{Answer, Cause, Condition, Health, Observation, Step, View, diagnose};
 use crate::net::tls_report::HANDSHAKE_FAILS;
@@ -21,7 +19,6 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// The arguments of `doctor`.
 ///
 /// With `--json`, each of the `steps` has a typed `remedy`, its condition `only_if`, its `command`, and its `alternatives`.
-/// `next_commands` follow on the machine at its `address`.
 #[derive(Debug, clap::Args)]
 pub struct Doctor {
     /// Print JSON
@@ -33,11 +30,8 @@ pub struct Doctor {
 
 impl Doctor {
     pub(super) async fn run(self, service: &str) -> Outcome {
-        let Survey {
-            service,
-            observations,
-        } = match self.observe(service).await {
-            Ok(survey) => survey,
+        let observations = match self.observe(service).await {
+            Ok(observations) => observations,
             Err(failure) => {
                 let reason = failure.into_transient()?;
                 if reason.contains(HANDSHAKE_FAILS) {
@@ -52,20 +46,10 @@ impl Doctor {
                 )));
             }
         };
-        let mut diagnosis = diagnose(&observations);
-        let is_key_value = service == key_value::NAME;
-        if is_key_value {
-            for cause in &mut diagnosis.causes {
-                cause.fact = key_value::reword(&cause.fact);
-            }
-        }
+        let diagnosis = diagnose(&observations);
         let printer = Printer {
             target: &self.target,
             observations: &observations,
-            key_value: is_key_value.then_some(KeyValue {
-                observations: &observations,
-                clusters: &diagnosis.clusters,
-            }),
         };
         if self.json {
             let mut all = json!(diagnosis);
@@ -99,41 +83,30 @@ impl Doctor {
         exit(diagnosis.health)
     }
 
-    async fn observe(&self, service: &str) -> Outcome<Survey> {
+    async fn observe(&self, service: &str) -> Outcome<Vec<Observation>> {
         let mut session = self.target.connect(service).await?;
         let _progress = spinner("asking all nodes");
-        Ok(Survey {
-            observations: session.request(Request::Observe, PATIENCE).await?,
-            service: session.node.service,
-        })
+        Ok(session.request(Request::Observe, PATIENCE).await?)
     }
-}
-
-/// What the connected node has found.
-struct Survey {
-    service: String,
-    observations: Vec<Observation>,
 }
 
 struct Printer<'a> {
     target: &'a Target,
     observations: &'a [Observation],
-    key_value: Option<KeyValue<'a>>,
 }
 
 impl Printer<'_> {
     fn json(&self, step: &Step) -> Value {
         let mut value = json!(step);
         value["can_lose_data"] = step.remedy.can_lose_data().into();
-        value["text"] = sentence(step, self.key_value.as_ref()).into();
+        value["text"] = sentence(step).into();
         value["command"] = self.command(step).map(|it| it.0).into();
-        value["next_commands"] = self.next_commands(step).into();
         value["alternatives"] = step.alternatives.iter().map(|it| self.json(it)).collect();
         value
     }
 
     fn text(&self, step: &Step) -> String {
-        let mut text = sentence(step, self.key_value.as_ref());
+        let mut text = sentence(step);
         if let Some((command, machine)) = self.command(step) {
             text.extend(
                 machine
@@ -141,12 +114,6 @@ impl Printer<'_> {
                     .map(|it| format!(" On the machine of {it}:")),
             );
             text += &format!("\n       {command}");
-        }
-        let next = self.next_commands(step).join("\n       ");
-        if !next.is_empty() {
-            text += &format!(
-                "\n   Then on the machine to add, each in its own terminal:\n       {next}"
-            );
         }
         text.extend(
             step.alternatives
@@ -156,21 +123,9 @@ impl Printer<'_> {
         text
     }
 
-    fn next_commands(&self, step: &Step) -> Vec<String> {
-        let commands = self.key_value.iter().flat_map(|it| it.join_commands(step));
-        commands.filter_map(|it| command_line(&it)).collect()
-    }
-
     /// Returns the command line of a step, and the address of the node on whose machine it must run, if that matters.
     fn command<'a>(&self, step: &'a Step) -> Option<(String, Option<&'a str>)> {
         let (address, action) = (step.run_at.as_deref()?, step.remedy.action);
-        if let Some(words) = self
-            .key_value
-            .as_ref()
-            .and_then(|it| it.offline_command(step))
-        {
-            return Some((command_line(&words)?, Some(address)));
-        }
         let is_connected = self
             .observations
             .first()
@@ -232,17 +187,13 @@ impl Printer<'_> {
         }
     }
 
-    /// Nodes that share a directory are told apart by their sockets.
     fn data_dir(&self, address: &str) -> Option<&str> {
-        let path = Path::new(self.view(address)?.socket.as_ref()?);
-        path.parent()
-            .filter(|_| path.ends_with(socket::NAME))
-            .unwrap_or(path)
-            .to_str()
+        let socket = Path::new(self.view(address)?.socket.as_ref()?);
+        socket.parent()?.to_str()
     }
 }
 
-fn sentence(step: &Step, key_value: Option<&KeyValue<'_>>) -> String {
+fn sentence(step: &Step) -> String {
     let node = match (step.remedy.node, step.address.as_str()) {
         _ if step.only_if == Some(Condition::OnlyRemoved) => "that server".into(),
         (None, "") => "this node".into(),
@@ -250,8 +201,7 @@ fn sentence(step: &Step, key_value: Option<&KeyValue<'_>>) -> String {
         (Some(id), "") => format!("node {id}"),
         (Some(id), address) => format!("node {id} ({address})"),
     };
-    let special = key_value.and_then(|it| it.sentence(step, &node));
-    let mut text = special.unwrap_or_else(|| step.remedy.action.sentence(&node));
+    let mut text = step.remedy.action.sentence(&node);
     match step.only_if {
         Some(condition) if step.remedy.can_lose_data() => {
             format!("CAN LOSE WRITES. Only if {condition}: {text}.")

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
 
-use super::key_value;
 use super::output::{Failure, Outcome, print, spinner};
 use super::status::findings;
 use super::target::Target;
@@ -51,12 +50,6 @@ impl Init {
                             "only the first peer in sorted order creates the cluster: run `init` with the data directory of {first}"
                         )));
                     }
-                }
-                Ok(session) if session.node.service == key_value::NAME => {
-                    return Err(Failure::usage(
-                        "the key-value server has its own command: see `raftbare-kv init --help`"
-                            .into(),
-                    ));
                 }
                 Ok(_) if !was_empty => {
                     return Ok("This node has a store already. Nothing has changed.");

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use super::application::Application;
 use super::backup::{describe, is_readable, restorable};
-use super::key_value;
 use super::output::{Failure, Outcome, print, spinner};
 use super::service_flag::ServiceFlag;
 use super::target;
@@ -13,9 +12,8 @@ use super::tls_flags::TlsFlags;
 use crate::admin::recover::Recovery;
 use crate::admin::restore::{check_no_store, restore_into};
 use crate::cluster::witness_links::WitnessEndpoint;
-use crate::storage::log::Owner;
 use crate::storage::markers;
-use crate::storage::open::{STORE, owner};
+use crate::storage::open::STORE;
 use crate::{Stop, StopKind};
 
 /// The arguments of `restore`.
@@ -40,22 +38,9 @@ pub struct Restore {
     accept_data_loss: bool,
     #[command(flatten)]
     service: ServiceFlag,
-    #[arg(skip)]
-    layout: Option<Layout>,
 }
 
-/// Returns, for a data directory and a node ID, the path of the store, the path of a store in an older format, and the owner.
-type Layout = fn(&Path, u64) -> (PathBuf, PathBuf, Owner);
-
 impl Restore {
-    /// Restores the store of a [custom](crate::custom) node. This is not a stable API.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_layout(self, layout: Layout) -> Self {
-        let layout = Some(layout);
-        Self { layout, ..self }
-    }
-
     pub(super) async fn run(self, application: Application) -> Outcome {
         let Application {
             service, versions, ..
@@ -66,14 +51,7 @@ impl Restore {
             stop.map_text(|cause| format!("cannot restore the backup {shown}: {cause}"))
         };
         check_user(&self.data_dir)?;
-        let (store, owner) = match self.layout.map(|it| it(&self.data_dir, id)) {
-            Some((store, older, owner)) => {
-                check_no_store(&older).map_err(cannot)?;
-                (store, owner)
-            }
-            None => (self.data_dir.join(STORE), owner(id)),
-        };
-        check_no_store(&store).map_err(cannot)?;
+        check_no_store(&self.data_dir.join(STORE)).map_err(cannot)?;
         let summary = restorable(&self.file).map_err(cannot)?;
         self.service
             .check(service, &format!("the backup {shown}"), &summary.service)?;
@@ -86,11 +64,6 @@ impl Restore {
             return Err(cannot(Stop::store(StopKind::UnreadableData, text)).into());
         }
         is_readable(&self.file, &summary, application).map_err(cannot)?;
-        if summary.service == key_value::NAME && self.layout.is_none() {
-            print(
-                "Warning: the key-value server cannot use a store that this tool restores. Use `raftbare-kv restore`.",
-            );
-        }
         let content = describe(&summary);
         if !self.accept_data_loss {
             return Err(Failure::unconfirmed(&format!(
@@ -99,7 +72,7 @@ impl Restore {
             )));
         }
         let progress = spinner("restoring");
-        restore_into(&self.file, &self.data_dir, &store, owner).map_err(cannot)?;
+        restore_into(&self.file, &self.data_dir, id).map_err(cannot)?;
         drop(progress);
         print(format_args!(
             "Restored {content}. Node {id} is the only member of a new cluster.\n\
@@ -144,9 +117,6 @@ impl Recover {
         let (dir, tls) = (&self.data_dir, self.tls.tls());
         check_user(dir)?;
         check_stopped(dir).await?;
-        if !dir.join(STORE).exists() {
-            key_value::refuse_recovery(dir)?;
-        }
         if let Some(tls) = &tls {
             tls.check().map_err(Failure::usage)?;
         }
@@ -164,6 +134,8 @@ impl Recover {
         }
         recovery.check_membership(tls.as_ref()).await?;
         recovery.check_others_stopped(tls.as_ref()).await?;
+        // This comes last, so that nobody creates its marker for a recovery that the other checks refuse.
+        recovery.check_all_registered(dir)?;
         drop(progress);
         if markers::diverged_at(&dir.join(STORE)).is_some() {
             print(format_args!(

@@ -1,6 +1,5 @@
 //! [`Target`]: the node to which a subcommand connects, and why it cannot.
 
-use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
@@ -115,25 +114,21 @@ pub(super) fn program(subcommand: &str) -> Vec<String> {
 
 async fn connect_to_socket(path: &Path) -> Outcome<Stream> {
     // Without Unix, the attempt to connect says what to do instead.
-    let sockets = match cfg!(unix) && path.is_dir() {
-        true => sockets_in(path).map_err(|error| explain(path, &error))?,
-        false => vec![path.to_owned()],
+    let is_dir = cfg!(unix) && path.is_dir();
+    let socket = match is_dir {
+        true => path.join(socket::NAME),
+        false => path.to_owned(),
     };
-    let mut last_error = None;
-    // Nodes that share a directory are members of one cluster, so any of them will do.
-    for socket in &sockets {
-        match socket::connect(socket).await {
-            Ok(stream) => return Ok(stream),
-            Err(error) => last_error = Some(explain(socket, &error)),
-        }
-    }
-    Err(last_error.unwrap_or_else(|| {
-        Failure::failed(format!(
+    let connected = socket::connect(&socket).await;
+    connected.map_err(|error| match error.kind() {
+        ErrorKind::NotFound if is_dir => Failure::failed(format!(
             "{} has no admin socket: check the path, and that the node is running",
             path.display()
         ))
-        .starting_if(true)
-    }))
+        .starting_if(true),
+        ErrorKind::PermissionDenied => explain(path, &error),
+        _ => explain(&socket, &error),
+    })
 }
 
 /// Returns whether a node listens at the admin socket of this directory. A node that still waits for a store does not count.
@@ -142,21 +137,6 @@ pub(super) async fn is_running(data_dir: &Path) -> bool {
         Ok(stream) => !Session::begin(stream).await.is_ok_and(|it| it.node.id == 0),
         Err(_) => false,
     }
-}
-
-fn sockets_in(dir: &Path) -> io::Result<Vec<PathBuf>> {
-    let mut sockets = Vec::new();
-    for entry in fs::read_dir(dir)? {
-        let name = entry?.file_name();
-        if name
-            .to_str()
-            .is_some_and(|it| it.starts_with("admin.") && it.ends_with(".sock"))
-        {
-            sockets.push(dir.join(name));
-        }
-    }
-    sockets.sort();
-    Ok(sockets)
 }
 
 fn explain(path: &Path, error: &io::Error) -> Failure {

@@ -3,10 +3,16 @@
 #[cfg(feature = "tls")]
 use std::path::PathBuf;
 
-use crate::net::tls::Tls;
+use raftbare_service::StateMachine;
 
+use crate::net::tls::Tls;
+use crate::{Client, Error, WitnessBuilder};
+
+/// The options that name the TLS files.
+#[doc(hidden)]
 #[derive(Debug, clap::Args)]
-pub(crate) struct TlsFlags {
+#[command(about = None, long_about = None)]
+pub struct TlsFlags {
     /// The certificate of the CA, if the cluster uses TLS
     #[cfg(feature = "tls")]
     #[arg(long, env = "RAFTBARE_TLS_CA", value_name = "FILE", requires_all = ["tls_certificate", "tls_key"], display_order = 901)]
@@ -34,6 +40,28 @@ pub(crate) struct TlsFlags {
 }
 
 impl TlsFlags {
+    /// Connects a client, with TLS if the options are given.
+    pub async fn open_client<M: StateMachine>(
+        &self,
+        nodes: Vec<String>,
+    ) -> Result<Client<M>, Error> {
+        #[cfg(feature = "tls")]
+        if let Some(tls) = self.tls() {
+            return Client::open_tls(nodes, tls).await;
+        }
+        Client::open(nodes).await
+    }
+
+    /// Gives a witness TLS, if the options are given.
+    #[must_use]
+    pub fn secure(&self, witness: WitnessBuilder) -> WitnessBuilder {
+        #[cfg(feature = "tls")]
+        if let Some(tls) = self.tls() {
+            return witness.tls(tls);
+        }
+        witness
+    }
+
     /// Returns these options as they were given.
     pub(super) fn arguments(&self) -> Vec<String> {
         #[cfg(feature = "tls")]

@@ -58,7 +58,7 @@ impl PeerInfo {
 pub(crate) enum Hello {
     /// A client. Its requests follow.
     Client,
-    /// Unused here: the key-value server's own handshake begins with this discriminant.
+    /// The handshake of the key-value server up to 0.1.13 begins with this discriminant.
     Reserved,
     /// A peer that expects node `to` at the other end. Its Raft frames follow.
     Node { to: u64, peer: PeerInfo },
@@ -94,8 +94,7 @@ pub(crate) struct Details {
     /// A random number that changes at each start of a node. A log index identifies a state only within one incarnation,
     /// because `restore` and `recover` reuse indexes.
     pub(crate) incarnation: u64,
-    /// The addresses of the members. Only set in a response, and towards a witness. A peer that
-    /// advertises no address sends its own entry.
+    /// The addresses of the members. Only set in a response, and towards a witness.
     pub(crate) nodes: BTreeMap<u64, String>,
     /// Only sent by and to nodes with a peer list.
     pub(crate) survey: Option<Survey>,

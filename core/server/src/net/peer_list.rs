@@ -10,7 +10,7 @@ use super::listen::is_local;
 use super::resolve::{resolve, resolve_literal};
 
 /// Returns the addresses in these texts, normalized and sorted.
-pub(crate) fn parse(texts: &[String]) -> Result<Vec<String>, String> {
+pub fn parse(texts: &[String]) -> Result<Vec<String>, String> {
     let mut peers = BTreeSet::new();
     for word in split(texts) {
         // A repeated address is probably a typo for another one, and ignoring it would bootstrap a smaller cluster.

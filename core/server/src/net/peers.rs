@@ -21,8 +21,6 @@ pub(crate) struct Peers {
     /// Wakes peer discovery when an address changes.
     pub(crate) changed: Notify,
     pub(crate) tls: Option<Tls>,
-    /// Static addresses from the configuration, which are never overridden.
-    pub(crate) routes: BTreeMap<u64, String>,
     /// The address of the last node of another cluster that has expected its own member here.
     pub(crate) claimant: Mutex<Option<String>>,
     pub(crate) duplicates: Duplicates,
@@ -31,27 +29,18 @@ pub(crate) struct Peers {
 }
 
 impl Peers {
-    pub(crate) fn new(
-        identity: Arc<Identity>,
-        links: Links,
-        tls: Option<Tls>,
-        routes: BTreeMap<u64, String>,
-    ) -> Self {
+    pub(crate) fn new(identity: Arc<Identity>, links: Links, tls: Option<Tls>) -> Self {
         let own = identity.info();
         let this = Self {
             identity,
             links,
             changed: Notify::new(),
             tls,
-            routes,
             claimant: Mutex::default(),
             duplicates: Duplicates::default(),
             confirmed: Mutex::default(),
         };
         this.confirm(own.id, own.address);
-        this.routes
-            .iter()
-            .for_each(|(id, at)| this.confirm(*id, at.clone()));
         this
     }
 
@@ -74,14 +63,13 @@ impl Peers {
         if let Some(current) = self.links.address(id)
             && current != address
             && !address.is_empty()
-            && !self.routes.contains_key(&id)
         {
             self.duplicates.suspect(id, [current, address.to_owned()]);
         }
     }
 
     fn set(&self, id: u64, address: String, is_confirmed: bool) {
-        if address.is_empty() || self.routes.get(&id).is_some_and(|it| *it != address) {
+        if address.is_empty() {
             return;
         }
         self.compare(id, &address);

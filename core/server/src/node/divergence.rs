@@ -210,7 +210,6 @@ impl<M: StateMachine + Send> Node<M> {
     }
 }
 
-/// The name has the node ID, because custom nodes can share a directory.
 fn unused_file(store_dir: &Path, id: NodeId) -> io::Result<PathBuf> {
     let mut files =
         (1..u32::MAX).map(|it| store_dir.with_file_name(format!("diverged-{id}-{it}.backup")));

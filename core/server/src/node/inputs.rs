@@ -88,6 +88,7 @@ impl<M: StateMachine + Send> Node<M> {
             Input::Visit(visit) => visit(VisitContext {
                 engine: &mut self.engine,
                 now_ms,
+                #[cfg(test)]
                 busy: self.work.turns,
                 disk: &self.disk,
             }),

@@ -12,7 +12,6 @@ use crate::admin_server::AdminConfig;
 use crate::cluster::join::join;
 use crate::inbox::Input;
 use crate::machine_type::MachineType;
-use crate::net::handshake::verify_peer::Dialect;
 use crate::node::connectivity::ConnectivityCheck;
 use crate::node::network::NetworkConfig;
 use crate::rpc::connection::Connections;
@@ -42,8 +41,6 @@ pub(crate) struct NodeConfig {
     pub(crate) has_quarantine: bool,
     /// The directory of the store, inside the data directory.
     pub(crate) store_dir: PathBuf,
-    /// The own protocol of a [custom](crate::custom) node. Other nodes have none.
-    pub(crate) dialect: Option<Arc<dyn Dialect>>,
     /// The file to which the node records for the visualizer.
     pub(crate) record: Option<PathBuf>,
     pub(crate) recording: Recorders,

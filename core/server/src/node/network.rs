@@ -38,8 +38,6 @@ pub(crate) struct NetworkConfig {
     pub(crate) address: String,
     /// The initial cluster, including this node. It is empty for a single node, and for a node that joins.
     pub(crate) initial_cluster: BTreeMap<u64, String>,
-    /// See [`Peers::routes`].
-    pub(crate) routes: BTreeMap<u64, String>,
     /// The configured witnesses, by node ID.
     pub(crate) witnesses: BTreeMap<u64, WitnessEndpoint>,
     /// The address of the member through which a new node joins.
@@ -107,12 +105,7 @@ impl Network {
             .clone()
             .into_iter()
             .chain(identity.member_addresses());
-        let peers = Arc::new(Peers::new(
-            identity,
-            links.clone(),
-            tls.clone(),
-            config.routes.clone(),
-        ));
+        let peers = Arc::new(Peers::new(identity, links.clone(), tls.clone()));
         nodes.for_each(|(id, address)| peers.suggest(id, address));
         let (opened, is_open) = channel();
         let thread = thread::Builder::new().name(format!("raft-net-{}", config.id));
@@ -206,7 +199,7 @@ async fn spawn_tasks(
     let report = move |report| drop(inbox.send(Input::Discovered(report)));
     tasks.spawn(task(discovery.run(config.timing, report)));
     tasks.spawn(task(duplicates::watch(connections.peers.clone())));
-    tasks.spawn(task(problems::log(connections.identity.clone(), status)));
+    tasks.spawn(task(problems::log(connections.identity.id(), status)));
     Ok(tasks)
 }
 

@@ -66,8 +66,7 @@ pub(crate) fn prepare(store: &Path, snapshot: u64, last: u64) -> io::Result<Mark
     let _ = STORE.with(|it| it.set(store.to_owned()));
     TRIED.set(last);
     let mut markers = Markers::default();
-    // A custom store need not be a directory.
-    for file in fs::read_dir(store).into_iter().flatten() {
+    for file in fs::read_dir(store)? {
         let path = file?.path();
         let Some(index) = index_of(&path).filter(|_| !path.ends_with(SEAL)) else {
             continue;

@@ -128,10 +128,9 @@ fn create_node<M: StateMachine + Send>(
     let mut recording = config.recording;
     let store_dir = config.store_dir;
     let id = network.id;
-    let is_custom = config.dialect.is_some();
     let timeout_ms = config.options.timeout_ms;
     let mut restarted = open_store(id, config.open, config.options, &store_dir)?;
-    advertise_address(&mut network, is_custom, &mut restarted)?;
+    advertise_address(&mut network, &mut restarted)?;
     let Restarted {
         store,
         mut engine,
@@ -155,26 +154,19 @@ fn create_node<M: StateMachine + Send>(
     let seed = RandomState::new().hash_one(());
     let mut control = ControlPlane::new(node, maintenance, config.witness_policy, seed);
 
-    let bootstrap = decide_bootstrap(
-        &network,
-        &store_dir,
-        node,
-        is_custom,
-        config.allows_bootstrap,
-    )?;
+    let bootstrap = decide_bootstrap(&network, &store_dir, node, config.allows_bootstrap)?;
     let initial_cluster = bootstrap_if_isolated(&bootstrap, &network, &mut engine);
 
     let own = (id, network.address.clone(), store.identity());
     let inbox = channels.inbox.clone();
     let on_refusal = move |refusal| drop(inbox.send(Input::Refused(refusal)));
-    let mut identity = Identity::new(
+    let identity = Identity::new(
         own,
         M::SERVICE_NAME,
         membership.clone(),
         initial_cluster,
         on_refusal,
     );
-    identity.dialect = config.dialect;
     let witnesses = network.witnesses.clone();
     let Threads {
         network,
@@ -264,7 +256,7 @@ fn open_store<M: StateMachine>(
         let text = format!("the store of node {id} cannot be used: {error}");
         open::advise(Stop::store(StopKind::Damaged, text), Cause::Damaged).with_source(error)
     })?;
-    backend::check_replay::<M>(backend_dir(store_dir), engine.replica(), &*store)?;
+    backend::check_replay::<M>(store_dir, engine.replica(), &*store)?;
     record_binary()?;
 
     let log = engine.replica().node().log();
@@ -292,20 +284,14 @@ fn open_store<M: StateMachine>(
     })
 }
 
-/// Returns the directory for the backend's files. A custom store can be a single file.
-fn backend_dir(store: &Path) -> &Path {
-    store.parent().filter(|_| !store.is_dir()).unwrap_or(store)
-}
-
 /// Tells the engine which address to advertise. A member without a configured address keeps the one in the membership.
 fn advertise_address<M: StateMachine>(
     network: &mut NetworkConfig,
-    is_custom: bool,
     restarted: &mut Restarted<M>,
 ) -> Result<(), Stop> {
     let id = network.id;
     let has_peers = restarted.engine.replica().node().peers().next().is_some();
-    if network.address.is_empty() && has_peers && !is_custom {
+    if network.address.is_empty() && has_peers {
         let member = restarted.membership.get(id);
         network.address = member.map(|it| it.address.clone()).unwrap_or_default();
         if network.address.is_empty() && network.listen.is_none() {
@@ -336,6 +322,7 @@ fn start_recording(
             .initial_cluster
             .len()
             .max(node.config().voters.len())
+            .max(network.peer_list.len())
             .max(network.join.as_ref().map_or(1, |_| 5));
         let cannot = |error| {
             let stop = Stop::of_file(error);
@@ -356,16 +343,13 @@ fn decide_bootstrap(
     network: &NetworkConfig,
     store_dir: &Path,
     node: &raftbare::Node,
-    is_custom: bool,
     is_allowed: bool,
 ) -> Result<Bootstrap, Stop> {
     let is_new = node.config().unique_nodes().next().is_none() && !join::has_started(store_dir);
     let has_join = network.join.is_some();
-    // A custom node without `first_nodes` waits until an operator adds it.
-    let waits_for_operator = is_custom && network.initial_cluster.is_empty();
     // A node with a peer list bootstraps when it creates its store.
     let has_peer_list = !network.peer_list.is_empty();
-    let may_bootstrap = is_new && !has_join && !waits_for_operator && !has_peer_list;
+    let may_bootstrap = is_new && !has_join && !has_peer_list;
     if may_bootstrap && !is_allowed {
         return Err(bootstrap::forbidden(network.id, store_dir));
     }
@@ -418,7 +402,7 @@ fn start_threads<M: StateMachine + Send>(
     )?;
     let context = BackendContext {
         id,
-        store_dir: backend_dir(store_dir).into(),
+        store_dir: store_dir.into(),
         is_joining,
         peers: network.peers.clone(),
         inbox: inbox.clone(),

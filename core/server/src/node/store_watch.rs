@@ -24,10 +24,10 @@ pub(super) struct StoreWatch {
 }
 
 impl StoreWatch {
-    /// Watches until the runtime ends. A custom store, which has no such directory, is not watched.
+    /// Watches until the runtime ends.
     pub(super) fn start(store_dir: &Path, runtime: &Handle) -> Self {
         let is_missing = Arc::new(AtomicBool::new(false));
-        if let Some(path) = path::absolute(store_dir).ok().filter(|it| it.is_dir()) {
+        if let Ok(path) = path::absolute(store_dir) {
             let flag = is_missing.clone();
             runtime.spawn(task(async move {
                 let mut most_parts = 0;

@@ -209,8 +209,7 @@ impl Connections {
                 let state = self.store_state().await;
                 own.survey = Some(Survey::Stored(state.ok_or(io::ErrorKind::BrokenPipe)?));
             }
-            // `recover` uses this handshake to learn the current members. The key-value server also keeps the addresses of
-            // removed nodes, so leave those out.
+            // `recover` uses this handshake to learn the current members.
             let status = self.status.borrow();
             own.nodes
                 .retain(|id, _| status.members.iter().any(|member| member.id == *id));
@@ -241,7 +240,7 @@ impl Connections {
     }
 
     /// Notifies the node if this handshake shows that another cluster of its service lists it as a member.
-    pub(crate) fn report_claim(&self, hello: &Hello, details: &Details) {
+    fn report_claim(&self, hello: &Hello, details: &Details) {
         if let Hello::Node { to, peer } = hello
             && *to == self.identity.id()
             && peer.cluster.is_some()

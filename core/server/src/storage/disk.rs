@@ -26,7 +26,7 @@ mod snapshot_load;
 #[cfg(test)]
 mod tests;
 
-pub use latency::StoreTimes;
+pub(crate) use latency::StoreTimes;
 
 use send_snapshot::SnapshotSender;
 use snapshot_load::SnapshotLoad;

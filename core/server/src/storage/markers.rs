@@ -93,6 +93,11 @@ pub(crate) fn check_kind(store: &Path, needs_database: bool, is_empty: bool) -> 
     ))
 }
 
+/// Returns whether a service has given this store its name.
+pub(crate) fn has_service(store: &Path) -> bool {
+    store.join(SERVICE).exists()
+}
+
 /// Refuses the store of another service. A store without a name is given `name`.
 pub(crate) fn claim(store: &Path, name: &str) -> Result<(), Stop> {
     match check_service(store, name)? {

@@ -8,9 +8,9 @@ use raftbare::NodeId;
 use raftbare::replica::Stored;
 use tracing::warn;
 
-use crate::storage::data_dir;
 use crate::storage::log::Payload;
 use crate::storage::log::{Cause, LogStore, Owner, Store, StoreError};
+use crate::storage::{data_dir, markers};
 use crate::{Action, Stop, StopKind};
 
 /// A function that opens the store when the node starts.
@@ -26,21 +26,12 @@ pub(crate) struct OpenStore {
     pub(crate) record_binary: Box<dyn FnOnce() -> Result<(), Stop>>,
 }
 
-impl OpenStore {
-    /// For a store that keeps no record of its binary.
-    pub(crate) fn new((store, stored): (Box<dyn Store>, Stored<Payload>)) -> Self {
-        Self {
-            store,
-            stored,
-            record_binary: Box::new(|| Ok(())),
-        }
-    }
-}
-
 /// The name of the store's directory within the data directory.
 pub(crate) const STORE: &str = "store";
-/// The format of the log entries. Format 0 is that of older key-value servers.
+/// The format of the log entries.
 const FORMAT: u64 = 1;
+/// The format of the key-value server's stores up to 0.1.13, which can begin with the entries of a predecessor.
+const INHERITED_FORMAT: u64 = 0;
 /// The maximum length of the membership, which is encoded at the start of a snapshot.
 pub(crate) const MAX_MEMBERSHIP: usize = 1 << 20;
 
@@ -56,7 +47,10 @@ pub(crate) fn open(id: u64, dir: &Path) -> Opened {
         if !exists {
             LogStore::make(&path, owner(id), |_| Ok(()))?;
         }
-        LogStore::open(&path, owner(id), true)
+        LogStore::open_as(&path, true, |found| Owner {
+            id: NodeId::new(id),
+            format: expected_format(&path, found),
+        })
     });
     opened.map_err(|error| unusable(&path, error))
 }
@@ -65,10 +59,18 @@ pub(crate) fn open(id: u64, dir: &Path) -> Opened {
 #[cfg(feature = "ctl")]
 pub(crate) fn inspect(dir: &Path) -> Result<(NodeId, (LogStore, Stored<Payload>)), Stop> {
     let path = dir.join(STORE);
-    LogStore::inspect(&path, FORMAT).map_err(|error| {
+    LogStore::inspect(&path, |found| expected_format(&path, found)).map_err(|error| {
         let stop = error.into_stop();
         stop.map_text(|it| format!("the store {} cannot be read: {it}", path.display()))
     })
+}
+
+/// A store keeps its inherited format. Its service must have named itself, so that no other service opens it.
+fn expected_format(store: &Path, found: Owner) -> u64 {
+    match found.format {
+        INHERITED_FORMAT if markers::has_service(store) => INHERITED_FORMAT,
+        _ => FORMAT,
+    }
 }
 
 pub(super) fn create_data_dir(dir: &Path) -> Result<(), Stop> {
@@ -102,7 +104,12 @@ pub(super) fn unusable(path: &Path, error: StoreError) -> Stop {
 /// Wraps a function that opens a [`LogStore`] as an [`Open`].
 #[cfg(test)]
 pub(crate) fn deferred(open: impl FnOnce() -> Opened + Send + 'static) -> Open {
-    Box::new(|| open().map(|(store, stored)| OpenStore::new((Box::new(store), stored))))
+    let opened = |(store, stored)| OpenStore {
+        store: Box::new(store),
+        stored,
+        record_binary: Box::new(|| Ok(())),
+    };
+    Box::new(move || open().map(opened))
 }
 
 pub(crate) fn owner(id: u64) -> Owner {

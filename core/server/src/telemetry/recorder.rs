@@ -103,12 +103,6 @@ impl Recorder {
         })
     }
 
-    /// Starts a recording on standard output, for a process that reads it while the node runs.
-    #[must_use]
-    pub fn to_stdout() -> Self {
-        Self::to(std::io::stdout())
-    }
-
     /// Starts a recording without a size limit.
     pub(crate) fn to(output: impl Write + Send + 'static) -> Self {
         Self {

@@ -343,10 +343,6 @@ fn fail_if_permanent(refusal: Refusal) -> Result<(), Refused> {
 }
 
 /// Proposes a member record. Returns `false` if the replica does not accept it now; the next poll retries.
-pub(super) fn propose_member<P: Payload>(
-    replica: &mut Replica<P>,
-    member: Member,
-    time_ms: u64,
-) -> bool {
+fn propose_member<P: Payload>(replica: &mut Replica<P>, member: Member, time_ms: u64) -> bool {
     Entry::Member { time_ms, member }.propose(replica).is_some()
 }

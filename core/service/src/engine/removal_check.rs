@@ -59,10 +59,9 @@ impl<M: RawMachine, P: Payload> Engine<M, P> {
             .ok_or(Refused::Impossible)
     }
 
-    /// In an idle cluster, only a new entry reveals a broken disk. The entry waits for the cluster ID, because it would end a
-    /// predecessor's format without one.
+    /// In an idle cluster, only a new entry reveals a broken disk.
     fn probe_voters(&mut self, now_ms: u64) -> QuorumCheck {
-        if self.takes_commands() && self.replicated().membership().cluster().is_some() {
+        if self.takes_commands() {
             let time_ms = self.time_ms(now_ms);
             Entry::Wake { time_ms }.propose_at(self.date(time_ms), self.replica_mut());
         }

@@ -43,8 +43,8 @@ impl SessionExpiry {
 
     /// Enforces the limits if this node is the leader. Call this before each turn.
     pub fn step<M: RawMachine, P: Payload>(&mut self, engine: &mut Engine<M, P>, now_ms: u64) {
-        // A predecessor has its own limit, and its clients expect their last responses to be kept.
-        if now_ms < self.next_ms || M::predecessor_raw().is_some() {
+        let has_own_limit = M::predecessor_raw().is_some() && engine.replicated().version() == 0;
+        if now_ms < self.next_ms || has_own_limit {
             return;
         }
         self.next_ms = now_ms.saturating_add(Self::INTERVAL_MS);

@@ -43,9 +43,10 @@ impl Metadata {
         (membership, self.time_ms, &self.sessions)
     }
 
-    /// Returns whether there are no members and no sessions.
+    /// Returns whether no entry has changed anything yet.
     pub(super) fn is_empty(&self) -> bool {
-        self.membership.members().is_empty() && self.sessions.len() == 0
+        let has_rows = !self.membership.members().is_empty() || self.sessions.len() > 0;
+        !has_rows && self.time_ms == 0 && self.decisions == Decisions::default()
     }
 
     /// Returns an error if this binary must not apply the entry. Runs before anything is modified.

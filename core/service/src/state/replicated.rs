@@ -311,7 +311,9 @@ impl<M: RawMachine> Replicated<M> {
             .into_iter()
             .flatten()
             .for_each(|it| self.metadata.sessions.inherit(it, self.metadata.time_ms));
-        self.metadata.sessions.evict_to(predecessor.max_sessions);
+        if self.version() == 0 {
+            self.metadata.sessions.evict_to(predecessor.max_sessions);
+        }
         Ok(written)
     }
 }

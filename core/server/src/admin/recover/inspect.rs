@@ -9,7 +9,7 @@ use raftbare::replica::Replica;
 use raftbare::{LogPosition, NodeId};
 
 use super::{Recovery, cannot, open_existing, options};
-use crate::cluster::removal;
+use crate::cluster::{last_copy, removal};
 use crate::net::handshake::{Details, Hello, dial};
 use crate::net::tls::Tls;
 use crate::storage::log::LogStore;
@@ -53,8 +53,7 @@ impl Recovery {
         }
         let others = config.unique_nodes().map(NodeId::get);
         let others = Vec::from_iter(others.filter(|it| *it != id));
-        if let Some(marker) = removal::marker(&path, replica.node()).filter(|_| !others.is_empty())
-        {
+        if let Some(marker) = removal::marker(&path).filter(|_| !others.is_empty()) {
             let text = format!(
                 "it was removed, so its cluster has gone on without it: take a member of that cluster. Only if all of them \
                  are gone for good, move the file {} aside, and repeat this",
@@ -73,6 +72,24 @@ impl Recovery {
     /// Returns the members that the recovery removes.
     pub(crate) fn removed_ids(&self) -> Vec<u64> {
         self.removed.iter().map(|it| it.id).collect()
+    }
+
+    /// Fails if a member has never registered its address, so that nothing can check whether it runs. A node with the marker
+    /// of a last copy cannot start, so it could never learn that address.
+    pub(crate) fn check_all_registered(&self, data_dir: &Path) -> Result<(), Stop> {
+        let mut others = self.removed.iter().map(|member| member.id);
+        let unregistered = others.find(|&id| self.membership.get(id).is_none());
+        let Some(other) = unregistered.filter(|_| self.last_copy.is_none()) else {
+            return Ok(());
+        };
+        let text = format!(
+            "its store has no address for node {other}, so nothing can check that server. If a majority can run, start this \
+             node instead. Otherwise, make sure that the other servers stay off, create the empty file {}, and repeat this. \
+             If you then do not recover, delete that file again",
+            data_dir.join(STORE).join(last_copy::MARKER).display()
+        );
+        let stop = Stop::usage(text).with_kind(StopKind::WrongData);
+        Err(cannot(self.id(), stop))
     }
 
     /// Fails if another server answers with its data. It would keep serving, or could have newer writes.

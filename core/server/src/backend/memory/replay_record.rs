@@ -48,7 +48,7 @@ static EXECUTABLE: LazyLock<Option<u32>> = LazyLock::new(|| {
 /// The order of the fields is a stored format.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(super) struct Record {
-    /// The ID of the store. The file of a custom store lies beside that store, and can outlive it.
+    /// The ID of the store. The file can have been copied from another store.
     pub(super) store: u64,
     /// Identifies the executable, and the state machine in it.
     pub(super) binary: u64,

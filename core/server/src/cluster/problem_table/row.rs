@@ -119,8 +119,7 @@ macro_rules! table {
 
     (@constant define($name:ident), $kind:ident, $advice:expr, $fact:literal) => {
         #[doc = concat!("The node ", $fact, ".")]
-        #[allow(unreachable_pub, reason = "custom nodes need some of them")]
-        pub const $name: Trouble = Trouble::new($fact);
+        pub(crate) const $name: Trouble = Trouble::new($fact);
     };
     (@constant detailed($name:ident), $($row:tt)+) => {
         pub(crate) const $name: &Row = &table!(@new Source::Detailed, $($row)+);

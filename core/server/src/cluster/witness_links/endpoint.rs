@@ -189,3 +189,18 @@ impl WitnessStream {
         timeout(IO_TIMEOUT, write).await.map_err(blocked)?
     }
 }
+
+/// Returns the record of the witness at this address, if it has one. The caller must apply a timeout.
+pub async fn record_at(address: &str) -> io::Result<Option<Record>> {
+    let endpoint = WitnessEndpoint::Address(address.to_owned());
+    let mut stream = endpoint.open(None, BTreeMap::new()).await?;
+    // No store has the ID 0, so the witness does not count this connection as a server.
+    let (server, store) = (0, 0);
+    let ping = Frame::Ping { server, store };
+    stream.send(&ping.encode(store, server)).await?;
+    loop {
+        if let Some(Frame::Card(card)) = stream.receive().await?.open(store, server) {
+            return Ok(card.record);
+        }
+    }
+}

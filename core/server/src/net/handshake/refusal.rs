@@ -98,7 +98,8 @@ impl fmt::Display for Refusal {
                 "the node at this address has an empty data directory, and waits to join: its log says what it waits for",
             ),
             Self::TooOld => f.write_str(
-                "the other end runs raftbare before 0.1.13: stop it, and upgrade it as in docs/guides/earlier-releases.md",
+                "the other end runs raftbare before 0.1.13, or raftbare-kv before 0.1.14: stop it, and upgrade it as in the \
+                 changelog and in docs/guides/earlier-releases.md",
             ),
             Self::ClientCertificate => f.write_str(
                 "a certificate that is limited to clientAuth cannot act as a node: use a node's certificate, which also allows serverAuth",

@@ -6,27 +6,14 @@
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Mutex, MutexGuard};
 use std::{fmt, io};
 
-use raftbare::replica::Problem;
 use raftbare_service::engine::{MemberState, Membership};
 
 use crate::net::handshake::{Details, Hello, PeerInfo, Refusal, Welcome, decode_welcome, encode};
 use crate::net::links::Handshaker;
 use crate::util::lock::lock;
-
-/// Adapts the handshake for a service that has a protocol of its own at the same port.
-pub trait Dialect: fmt::Debug + Send + Sync {
-    /// Returns the bytes to send before the handshake to node `to`.
-    fn prefix(&self, to: u64) -> Vec<u8>;
-
-    /// Returns the reason in a response, if that response has the application's own format.
-    fn refusal(&self, response: &[u8]) -> Option<String>;
-
-    /// Describes a problem, with the remedy that this application offers.
-    fn explain(&self, problem: Problem) -> String;
-}
 
 /// This node's identity, and its view of the membership.
 pub(crate) struct Identity {
@@ -38,7 +25,6 @@ pub(crate) struct Identity {
     service: &'static str,
     /// A random number that identifies this run of the node: see [`Details::incarnation`].
     incarnation: u64,
-    pub(crate) dialect: Option<Arc<dyn Dialect>>,
     view: Mutex<View>,
     /// Incremented on every membership change.
     version: AtomicU64,
@@ -72,7 +58,6 @@ impl Identity {
             store,
             service,
             incarnation: RandomState::new().hash_one(()),
-            dialect: None,
             view: Mutex::new(View {
                 expected_cluster: None,
                 membership,
@@ -152,18 +137,6 @@ impl Identity {
         })
     }
 
-    /// Returns whether there is evidence that this is the ID of this node's cluster.
-    pub(crate) fn is_own_cluster(&self, cluster: u64) -> bool {
-        self.with_membership(|membership| match membership.cluster() {
-            Some(own) => own == cluster,
-            // After a start without a snapshot, only a commit tells the ID. But it is the random store ID of a member.
-            None => membership
-                .members()
-                .iter()
-                .any(|member| member.store == cluster),
-        })
-    }
-
     /// Refuses other clusters from now on, although this node has no membership yet.
     pub(crate) fn expect_cluster(&self, cluster: Option<u64>) {
         let mut view = self.view();
@@ -226,17 +199,13 @@ impl Identity {
 
     /// Decodes the handshake response of node `to`.
     pub(crate) fn read_welcome(&self, to: u64, response: &[u8]) -> io::Result<(Welcome, Details)> {
-        match (decode_welcome(response), &self.dialect) {
+        match decode_welcome(response) {
             // A node knows its cluster ID only after the first commit since its start. Until then, members of two clusters
             // mistake each other for nodes that have lost their data.
-            (Ok((Err(Refusal::IdUsed(_)), details)), _) if self.is_listed() => {
+            Ok((Err(Refusal::IdUsed(_)), details)) if self.is_listed() => {
                 Ok((Err(Refusal::OtherCluster(to)), details))
             }
-            (Err(error), Some(dialect)) => Err(match dialect.refusal(response) {
-                Some(reason) => io::Error::new(error.kind(), reason),
-                None => error,
-            }),
-            (welcome, _) => welcome,
+            welcome => welcome,
         }
     }
 
@@ -269,19 +238,8 @@ pub(crate) fn check_service(own: &str, other: &str) -> Result<(), Refusal> {
 
 impl Handshaker for Identity {
     fn hello(&self, to: u64) -> Vec<u8> {
-        let info = self.info();
-        let mut hello = self
-            .dialect
-            .as_ref()
-            .map_or_else(Vec::new, |it| it.prefix(to));
-        let mut details = self.details();
-        if self.address.is_empty() {
-            // A peer that has missed this node's entry in the membership could not respond otherwise.
-            details.nodes = self.member_addresses();
-            details.nodes.retain(|id, _| *id == self.id);
-        }
-        hello.extend(encode(&(Hello::Node { to, peer: info }, details)));
-        hello
+        let peer = self.info();
+        encode(&(Hello::Node { to, peer }, self.details()))
     }
 
     fn check(&self, to: u64, response: &[u8]) -> Result<(), String> {
