@@ -61,14 +61,10 @@
 //! hears a cluster. That is best effort, and the only protection if all initial nodes are blank.
 //! Once a cluster of boards has its cluster ID, it also refuses each empty store that it has not invited.
 //!
-//! Two runtimes do not follow the rule. They bootstrap on the user's order, even if a peer is silent, so the user must give
-//! that order only once:
-//!
-//! - **The key-value server** bootstraps at `raftbare-kv init`, which refuses only if a peer answers as a member. Otherwise,
-//!   peers refuse the node by store ID afterwards, but a majority of nodes without data forms a second cluster.
-//! - **The npm package with dynamic membership** bootstraps a cluster of one on `create()`, unless it has joined a
-//!   cluster, and at once if it has no transport. Node IDs and cluster IDs are random. So a member that has lost its data
-//!   joins as another node, and two clusters never mix.
+//! The npm package with dynamic membership does not follow the rule. It bootstraps a cluster of one on `create()`, even if a
+//! peer is silent, so the user must give that order only once. It does so unless it has joined a cluster, and at once if it
+//! has no transport. Node IDs and cluster IDs are random. So a member that has lost its data joins as another node, and two
+//! clusters never mix.
 
 // This module imports no other module of the crate.
 
