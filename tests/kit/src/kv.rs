@@ -1,84 +1,54 @@
-//! The key-value server: its command line, its clients, and the state of a cluster with a witness.
+//! The key-value server: its command line, its clients, and its status.
 
 mod client;
+mod status;
 mod workload;
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use raftbare_kv::client::{report, status};
-use raftbare_kv::protocol::witnesses::State;
-
-pub use client::{Addresses, Client};
+pub use client::{Addresses, Client, connect, get};
+pub use status::{Member, Problem, Status, http_address, must_wait, status, until_witness_is_idle};
 pub use workload::Workload;
 
-use crate::wait;
-
 /// Returns the command that runs a server until its standard input closes.
+///
+/// If none of the servers at `addresses` has data, they create a cluster. They number themselves in the order of their
+/// addresses, which is the order of [`ports::addresses`](crate::ports::addresses).
 pub fn serve(
     binary: impl AsRef<OsStr>,
     id: u64,
     addresses: &BTreeMap<u64, String>,
     dir: &Path,
 ) -> Command {
-    let mut command = Command::new(binary);
-    command.args(["serve", "--id", &id.to_string(), "--stop-with-stdin"]);
-    command.args(["--peers", &peers(addresses), "--dir"]);
-    command.arg(dir);
+    let mut command = serve_without_bootstrap(binary, id, addresses, dir);
+    command.args(["--allow-bootstrap", "true"]);
     command
 }
 
-/// Creates a cluster of `voters` at node `id`, unless that node has been started or initialized before.
-pub fn init(binary: impl AsRef<OsStr>, id: u64, voters: &BTreeMap<u64, String>, dir: &Path) {
-    if dir.join(format!("node-{id}.redb")).exists() {
-        return;
-    }
+/// As [`serve`], but a server without data waits until it can join a cluster, or for `init`.
+pub fn serve_without_bootstrap(
+    binary: impl AsRef<OsStr>,
+    id: u64,
+    addresses: &BTreeMap<u64, String>,
+    dir: &Path,
+) -> Command {
+    let address = &addresses[&id];
     let mut command = Command::new(binary);
-    command.args(["init", "--id", &id.to_string(), "--peers", &peers(voters)]);
-    let output = command
-        .arg("--dir")
-        .arg(dir)
-        .output()
-        .expect("the binary starts");
-    assert!(output.status.success(), "{output:?}");
+    command.args(["serve", "--stop-with-stdin", "--peers", &peers(addresses)]);
+    command.args(["--address", address, "--http", &http_address(address)]);
+    command.arg("--data-dir").arg(data_dir(dir, id));
+    command
+}
+
+/// Returns the data directory that [`serve`] gives to a server of the cluster in `dir`. `raftbare-kv cluster` uses the same.
+pub fn data_dir(dir: &Path, id: u64) -> PathBuf {
+    dir.join(format!("node-{id}"))
 }
 
 /// Returns the value of `--peers`.
 pub fn peers(addresses: &BTreeMap<u64, String>) -> String {
-    let peers = addresses.iter().map(|(id, at)| format!("{id}={at}"));
-    peers.collect::<Vec<_>>().join(",")
-}
-
-/// Waits until the witness of servers 1 and 2 is idle, and the follower has caught up. Returns the leader and the follower.
-pub async fn until_witness_is_idle(servers: &BTreeMap<u64, String>) -> (u64, u64) {
-    let mut goal = None;
-    wait::until_ok("the witness is idle", async || {
-        let mut seen = Vec::new();
-        for (leader, follower) in [(1, 2), (2, 1)] {
-            let Ok((own, witnesses)) = report(&servers[&leader]).await else {
-                continue;
-            };
-            let is_idle = witnesses.all.iter().any(|it| it.state == State::Rests);
-            if is_idle && own.voters.len() == 3 && own.new_voters.is_empty() {
-                let goal = *goal.get_or_insert(own.commit);
-                let other = status(&servers[&follower]).await;
-                if other.is_ok_and(|it| it.term == own.term && it.applied >= goal) {
-                    return Ok((leader, follower));
-                }
-            }
-            seen.push((own, witnesses));
-        }
-        Err(format!("{seen:#?}"))
-    })
-    .await
-}
-
-/// Returns whether this server must wait for the other server, because the witness is ahead of it.
-pub async fn must_wait(address: &str) -> bool {
-    let witnesses = report(address).await.map(|it| it.1.all).unwrap_or_default();
-    witnesses
-        .iter()
-        .any(|it| matches!(it.state, State::WaitsFor(_)))
+    Vec::from_iter(addresses.values().map(String::as_str)).join(",")
 }

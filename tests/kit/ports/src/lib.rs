@@ -7,7 +7,7 @@
 //! The first reservation also raises the process's limit on open files, because a test that takes ports opens sockets.
 
 use socket2::{Domain, Socket, Type};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::ops::Range;
 use std::sync::{Mutex, PoisonError};
@@ -49,8 +49,11 @@ pub fn address() -> String {
 }
 
 /// Returns a new [`address`] for each node ID from 1 to `count`.
+///
+/// They ascend, because nodes with a peer list number themselves in that order.
 pub fn addresses(count: u64) -> BTreeMap<u64, String> {
-    (1..=count).map(|id| (id, address())).collect()
+    let sorted = BTreeSet::from_iter((0..count).map(|_| address()));
+    (1..).zip(sorted).collect()
 }
 
 impl Block {

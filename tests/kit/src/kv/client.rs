@@ -1,34 +1,51 @@
-//! [`Client`]: a client of the key-value server, or of a service with the same state machine.
+//! [`Client`]: a client of the key-value server, or of a service with the same state machine and its queries.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use raftbare_kv::pairs::{Outcome, Pairs, Write};
+use raftbare_kv::pairs::{Found, Outcome, Pairs, Query, Write};
+use raftbare_server::Error;
 use tokio::sync::watch;
 
 /// The addresses at which the nodes listen, as they change.
 pub type Addresses = watch::Receiver<BTreeMap<u64, String>>;
 
+/// Opens a client whose requests take at most `timeout`. The nodes may take that long to start, too.
+pub async fn connect(
+    addresses: &BTreeMap<u64, String>,
+    timeout: Duration,
+) -> Result<raftbare_server::Client<Pairs>, Error> {
+    let started = Instant::now();
+    loop {
+        match raftbare_server::Client::open(addresses.values()).await {
+            Err(Error::Unreachable(_)) if started.elapsed() < timeout => {}
+            opened => return Ok(opened?.with_timeout(timeout)),
+        }
+    }
+}
+
+/// Returns the value of a key, by a linearizable query.
+pub async fn get(
+    client: &raftbare_server::Client<Pairs>,
+    key: &str,
+) -> Result<Option<String>, Error> {
+    match client.query(Query::Get(key.to_owned())).await? {
+        Found::Value(value) => Ok(value),
+        other => panic!("unexpected: {other:?}"),
+    }
+}
+
 /// It connects at its first request. `None` as a result: no response has come.
 #[derive(Debug)]
 pub struct Client {
-    is_kv: bool,
     addresses: Addresses,
     timeout: Duration,
-    connected: Option<Connected>,
-}
-
-#[derive(Debug)]
-enum Connected {
-    Kv(raftbare_kv::client::Client),
-    Service(raftbare_server::Client<Pairs>),
+    connected: Option<raftbare_server::Client<Pairs>>,
 }
 
 impl Client {
-    /// With `is_kv`, it uses the protocol of the key-value server.
-    pub fn new(is_kv: bool, addresses: Addresses, timeout: Duration) -> Self {
+    pub fn new(addresses: Addresses, timeout: Duration) -> Self {
         Self {
-            is_kv,
             addresses,
             timeout,
             connected: None,
@@ -41,31 +58,24 @@ impl Client {
     }
 
     pub async fn write(&mut self, write: Write) -> Option<Outcome> {
-        match self.connect().await? {
-            Connected::Kv(client) => client.write(write).await.ok(),
-            Connected::Service(client) => client.write(Some(write)).await.ok(),
-        }
+        self.connect().await?.write(Some(write)).await.ok()
     }
 
     pub async fn get(&mut self, key: &str) -> Option<Option<String>> {
-        match self.connect().await? {
-            Connected::Kv(client) => client.get(key).await.ok(),
-            Connected::Service(client) => client.read(|it| it.0.get(key).cloned()).await.ok(),
-        }
+        get(self.connect().await?, key).await.ok()
     }
 
-    async fn connect(&mut self) -> Option<&mut Connected> {
-        // Only the client of a service follows the nodes when they move.
-        if self.connected.is_none() || (self.is_kv && self.addresses.has_changed().ok()?) {
-            let addresses = self.addresses.borrow_and_update().clone();
-            self.connected = Some(match self.is_kv {
-                true => Connected::Kv(raftbare_kv::client::Client::new(addresses, self.timeout)),
-                false => {
-                    let client = raftbare_server::Client::open(addresses.into_values()).await;
-                    Connected::Service(client.ok()?.with_timeout(self.timeout))
-                }
-            });
+    /// As [`get`](Self::get), but fetches the whole state instead of sending a query.
+    pub async fn get_from_state(&mut self, key: &str) -> Option<Option<String>> {
+        let client = self.connect().await?;
+        client.read(|it| it.0.get(key).cloned()).await.ok()
+    }
+
+    async fn connect(&mut self) -> Option<&raftbare_server::Client<Pairs>> {
+        if self.connected.is_none() {
+            let addresses = self.addresses.borrow().clone();
+            self.connected = connect(&addresses, self.timeout).await.ok();
         }
-        self.connected.as_mut()
+        self.connected.as_ref()
     }
 }

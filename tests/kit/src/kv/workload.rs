@@ -52,15 +52,14 @@ pub struct Workload {
 }
 
 impl Workload {
-    /// Starts the clients. With `is_kv`, they use the protocol of the key-value server.
-    pub fn start(is_kv: bool, addresses: &Addresses, random: &mut Random) -> Self {
+    /// Starts the clients.
+    pub fn start(addresses: &Addresses, random: &mut Random) -> Self {
         let shared = Arc::new(Shared::default());
-        let client = |number: usize| Client::new(is_kv, addresses.clone(), TIMEOUTS[number % 2]);
+        let client = |number: usize| Client::new(addresses.clone(), TIMEOUTS[number % 2]);
         let mut random = || Random::new(random.next_u64());
-        let mut sharing: Vec<_> = (0..SHARING)
+        let sharing = (0..SHARING)
             .map(|it| tokio::spawn(share(shared.clone(), client(it), random())))
             .collect();
-        sharing.extend((!is_kv).then(|| tokio::spawn(fill_the_log(shared.clone(), client(0)))));
         let chains = (0..CHAINS)
             .map(|it| tokio::spawn(chain(shared.clone(), client(it), it, random())))
             .collect();
@@ -69,6 +68,13 @@ impl Workload {
             sharing,
             chains,
         }
+    }
+
+    /// Adds a client whose commands are long enough to cause snapshots, and leave the state small.
+    pub fn fill_the_log(&mut self, addresses: &Addresses) {
+        let client = Client::new(addresses.clone(), TIMEOUTS[0]);
+        let task = fill_the_log(self.shared.clone(), client);
+        self.sharing.push(tokio::spawn(task));
     }
 
     /// Returns the numbers of operations so far.
@@ -113,7 +119,6 @@ async fn read(client: &mut Client, key: &str) -> Value {
     value.expect("a cluster without faults responds")
 }
 
-/// A service makes a snapshot after some megabytes of commands. These leave the state small.
 async fn fill_the_log(shared: Arc<Shared>, mut client: Client) {
     while !shared.is_over() {
         client
@@ -145,7 +150,12 @@ async fn share(shared: Arc<Shared>, mut client: Client, mut random: Random) {
             0 => put(&mut client, &key, new).await,
             1 => cas(&mut client, &key, last.clone(), new).await,
             // A read without a response tells nothing.
-            _ => client.get(&key).await.map(Kind::Read).ok_or(None),
+            2 => client.get(&key).await.map(Kind::Read).ok_or(None),
+            _ => client
+                .get_from_state(&key)
+                .await
+                .map(Kind::Read)
+                .ok_or(None),
         };
         if let Ok(Kind::Read(value)) = &kind {
             last.clone_from(value);
