@@ -41,6 +41,17 @@ pub enum Link {
 /// Finds the sender's node ID in the first bytes of a connection.
 pub type SenderOf = fn(&[u8]) -> Option<u64>;
 
+/// Reads the sender's node ID from the handshake of a service. A client has none, so its connections are never cut.
+pub fn sender_of_handshake(frame: &[u8]) -> Option<u64> {
+    // A handshake arrives in one piece, after its length and its checksum.
+    match frame.get(8..)? {
+        [2, to_and_from @ ..] => Some(postcard::from_bytes::<(u64, u64)>(to_and_from).ok()?.1),
+        // A node that joins.
+        [3, from @ ..] => postcard::from_bytes(from).ok(),
+        _ => None,
+    }
+}
+
 /// A TCP proxy on a port of its own. Dropping it closes the port and all connections.
 #[derive(Debug)]
 pub struct Proxy {

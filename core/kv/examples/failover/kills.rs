@@ -44,7 +44,7 @@ pub(crate) async fn run(options: &Options) -> bool {
     servers.until_calm().await;
     let (_sender, addresses) = watch::channel(servers.processes.addresses.clone());
     let mut random = Random::new(1);
-    let clients = Workload::start(true, &addresses, &mut random);
+    let clients = Workload::start(&addresses, &mut random);
     let writers = Writers::start(&servers, 4, Load::Chain);
     let mut cluster = Cluster {
         board,
@@ -68,7 +68,7 @@ pub(crate) async fn run(options: &Options) -> bool {
     let writes = writers.writes();
     let seconds = begun.elapsed().as_secs();
     writers.end().await;
-    let mut client = Client::new(true, addresses, TIMEOUT);
+    let mut client = Client::new(addresses, TIMEOUT);
     let seen = clients.end(&mut client).await;
     println!(
         "{} kills in {seconds} s: {writes} acknowledged writes, none lost. Other clients: {seen}.",

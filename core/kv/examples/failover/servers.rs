@@ -2,9 +2,7 @@
 
 use std::path::PathBuf;
 
-use raftbare_kit::wait::TIMEOUT;
 use raftbare_kit::{Processes, kv};
-use raftbare_kv::client::Client;
 
 use crate::Options;
 use crate::board::Board;
@@ -32,17 +30,10 @@ impl Servers {
     pub(crate) fn start_one(&mut self, id: u64) {
         let addresses = &self.processes.addresses;
         let mut command = kv::serve(&self.binary, id, addresses, self.processes.dir());
-        if id == 1 {
-            kv::init(&self.binary, id, addresses, self.processes.dir());
-        }
         if let Some(devices) = &self.devices {
             command.arg(format!("--witness=3={}", devices[id as usize - 1]));
         }
         self.processes.start(id, &mut command);
-    }
-
-    pub(crate) fn client(&self) -> Client {
-        Client::new(self.processes.addresses.clone(), TIMEOUT)
     }
 
     /// Waits until the witness is idle. Returns the leader and the follower.

@@ -2,8 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use raftbare_kit::wait;
-use raftbare_kv::client::{has_cluster_id, status};
+use raftbare_kit::{kv, wait};
 use tokio::time::sleep;
 
 use crate::board::Board;
@@ -78,15 +77,18 @@ async fn records(board: &mut Option<&mut Board>) -> u64 {
     }
 }
 
-/// Waits until the cluster has left the old format, which is slower, and returns a follower.
+/// Waits until all three servers vote and have no problem, and returns a follower.
 async fn follower_of_three(servers: &Servers) -> u64 {
     wait::until_some("the three servers form a cluster", async || {
+        let mut follower = None;
         for (&id, address) in &servers.processes.addresses {
-            if has_cluster_id(address).await && status(address).await.ok()?.role == "follower" {
-                return Some(id);
+            let status = kv::status(address).await?;
+            if status.voters().len() < 3 || !status.problems.is_empty() {
+                return None;
             }
+            follower = follower.or((status.role == "follower").then_some(id));
         }
-        None
+        follower
     })
     .await
 }

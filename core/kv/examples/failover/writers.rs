@@ -3,8 +3,10 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use raftbare_kv::client::Client;
+use raftbare_kit::kv::Client;
+use raftbare_kit::wait::TIMEOUT;
 use raftbare_kv::pairs::{Outcome, Write};
+use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use crate::servers::Servers;
@@ -42,7 +44,9 @@ impl Writers {
             longest_gap: Duration::ZERO,
             is_over: false,
         }));
-        let tasks = (0..clients).map(|number| write(servers.client(), number, load, seen.clone()));
+        let (_, addresses) = watch::channel(servers.processes.addresses.clone());
+        let client = || Client::new(addresses.clone(), TIMEOUT);
+        let tasks = (0..clients).map(|number| write(client(), number, load, seen.clone()));
         Self {
             tasks: tasks.collect(),
             seen,

@@ -8,7 +8,6 @@
 #![cfg(unix)]
 
 mod jobs;
-mod kv;
 mod nodes;
 mod pairs;
 mod program;
@@ -161,11 +160,6 @@ async fn the_job_queue_on_sqlite_survives_random_faults() {
 }
 
 #[tokio::test]
-async fn the_key_value_server_survives_random_faults() {
-    run(kv::Kv::default(), full_or(EACH_FAULT)).await;
-}
-
-#[tokio::test]
 async fn a_cluster_with_a_witness_survives_random_faults() {
     let seed = env_number("RAFTBARE_SEED", DEFAULT_SEED);
     let length = Duration::from_secs(env_number("RAFTBARE_CHAOS_SECONDS", 0));
@@ -287,8 +281,6 @@ impl<P: Program> Chaos<P> {
                 self.nodes.processes[victim].signal(Signal::CONT);
                 self.count("stops");
             }
-            // The key-value server has all addresses on its command line, so all nodes must restart.
-            Fault::Move if P::IS_KV => self.restart(&ids, Some(victim)).await,
             Fault::Move => {
                 // The oldest node never moves, so that the others always know one address.
                 let moved = victim.max(ids[1]);

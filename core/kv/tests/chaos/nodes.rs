@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use raftbare_kit::kv::Addresses;
 use raftbare_kit::process::Signal;
+use raftbare_kit::proxy::sender_of_handshake;
 use raftbare_kit::{Link, Processes, Proxy, ports, wait};
 use tokio::sync::watch;
 
@@ -17,7 +18,7 @@ pub(crate) struct Nodes {
 }
 
 impl Nodes {
-    /// Gives addresses to nodes 1 to `count`. Starts no process.
+    /// Gives ascending addresses to nodes 1 to `count`. Starts no process.
     pub(crate) fn new(count: u64) -> Self {
         let mut this = Self {
             processes: Processes::new(0),
@@ -25,7 +26,9 @@ impl Nodes {
             proxies: BTreeMap::new(),
             links: BTreeMap::new(),
         };
-        (1..=count).for_each(|id| this.give_address(id));
+        for (id, address) in ports::addresses(count) {
+            this.set_address(id, address);
+        }
         this
     }
 
@@ -45,15 +48,13 @@ impl Nodes {
         self.proxies[&id].address().to_owned()
     }
 
-    pub(crate) fn proxy_addresses(&self) -> BTreeMap<u64, String> {
-        let entry = |id| (id, self.proxy_address(id));
-        self.ids().into_iter().map(entry).collect()
-    }
-
     /// Gives a node a new address and a new proxy. The old proxy closes.
     pub(crate) fn give_address(&mut self, id: u64) {
-        let address = ports::address();
-        let proxy = Proxy::by_sender(&address, sender_of);
+        self.set_address(id, ports::address());
+    }
+
+    fn set_address(&mut self, id: u64, address: String) {
+        let proxy = Proxy::by_sender(&address, sender_of_handshake);
         for (&(from, _), &link) in self.links.iter().filter(|((_, to), _)| *to == id) {
             proxy.set_from(from, link);
         }
@@ -104,16 +105,5 @@ impl Nodes {
         let logs = (1..).map(|id| self.processes.log(id));
         let logs = logs.take_while(|it| !it.is_empty());
         logs.map(|it| it.matches(text).count()).sum()
-    }
-}
-
-/// Reads the sender's node ID from a handshake. A client has none, so its connections are never cut.
-fn sender_of(frame: &[u8]) -> Option<u64> {
-    // A handshake arrives in one piece, after its length and its checksum.
-    match frame.get(8..)? {
-        // A node of the key-value server, or a node that joins.
-        [1 | 3, from @ ..] => postcard::from_bytes(from).ok(),
-        [2, to_and_from @ ..] => Some(postcard::from_bytes::<(u64, u64)>(to_and_from).ok()?.1),
-        _ => None,
     }
 }

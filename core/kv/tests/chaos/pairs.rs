@@ -3,7 +3,7 @@
 use raftbare_kit::kv::{Addresses, Client, Workload};
 use raftbare_kit::wait::TIMEOUT;
 use raftbare_kv::pairs::{Pairs, Write};
-use raftbare_kv::protocol::encode;
+use raftbare_server::Builder;
 use raftbare_server::internal::checksum::checksum;
 use raftbare_server::internal::disk::SNAPSHOT_LOADED;
 use raftbare_sim::random::Random;
@@ -15,10 +15,14 @@ use crate::service::State;
 const BALLAST: (usize, usize) = (20, 2_000);
 
 impl State for Pairs {
-    type Load = PairLoad<false>;
+    type Load = PairLoad;
     const NAME: &str = "Service";
     const TEST: &str = "a_service_survives_random_faults";
     const LOADED: &str = SNAPSHOT_LOADED;
+
+    fn configure(builder: Builder<Self>) -> Builder<Self> {
+        builder.queries()
+    }
 
     fn probe() -> Option<Write> {
         let key = "probe".into();
@@ -26,19 +30,18 @@ impl State for Pairs {
     }
 
     fn checksum(&self) -> Option<u64> {
-        Some(checksum(&encode(self)).into())
+        Some(checksum(&postcard::to_allocvec(self).unwrap()).into())
     }
 }
 
-/// With `IS_KV`, the clients use the protocol of the key-value server.
-pub(crate) struct PairLoad<const IS_KV: bool> {
+pub(crate) struct PairLoad {
     addresses: Addresses,
     clients: Option<Workload>,
 }
 
-impl<const IS_KV: bool> Load for PairLoad<IS_KV> {
+impl Load for PairLoad {
     async fn prepare(addresses: Addresses) -> Self {
-        let mut client = Client::new(IS_KV, addresses.clone(), TIMEOUT);
+        let mut client = Client::new(addresses.clone(), TIMEOUT);
         for number in 0..BALLAST.0 {
             let (key, value) = (format!("ballast {number}"), "x".repeat(BALLAST.1));
             let outcome = client.write(Write::Put { key, value }).await;
@@ -49,7 +52,10 @@ impl<const IS_KV: bool> Load for PairLoad<IS_KV> {
     }
 
     fn start(&mut self, random: &mut Random) {
-        self.clients = Some(Workload::start(IS_KV, &self.addresses, random));
+        let clients = self
+            .clients
+            .insert(Workload::start(&self.addresses, random));
+        clients.fill_the_log(&self.addresses);
     }
 
     fn counts(&self) -> String {
@@ -57,7 +63,7 @@ impl<const IS_KV: bool> Load for PairLoad<IS_KV> {
     }
 
     async fn end(self) -> String {
-        let mut client = Client::new(IS_KV, self.addresses, TIMEOUT);
+        let mut client = Client::new(self.addresses, TIMEOUT);
         self.clients.unwrap().end(&mut client).await
     }
 }

@@ -22,8 +22,6 @@ pub(crate) trait Load {
 pub(crate) trait Program {
     type Load: Load;
     const NAME: &str;
-    /// Whether this is the key-value server.
-    const IS_KV: bool;
     /// Number of processes at the beginning. The first three create the cluster.
     const NODES: u64;
 

@@ -157,7 +157,6 @@ impl<S: State> Program for Plain<S> {
     type Load = S::Load;
     const NAME: &str = S::NAME;
     const LOADED: &str = S::LOADED;
-    const IS_KV: bool = false;
     const NODES: u64 = 3;
 
     fn start(&self, nodes: &mut Nodes, id: u64) {

@@ -7,14 +7,14 @@ use std::time::{Duration, Instant};
 use raftbare_kit::kv::{self, Client, Workload, must_wait, until_witness_is_idle};
 use raftbare_kit::process::Signal;
 use raftbare_kit::wait::TIMEOUT;
-use raftbare_kv::client::Client as KvClient;
 use raftbare_kv::pairs::{Outcome, Write};
 use raftbare_sim::random::Random;
+use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-use crate::kv::BINARY;
 use crate::nodes::Nodes;
 
+const BINARY: &str = env!("CARGO_BIN_EXE_raftbare-kv");
 const WITNESS: u64 = 3;
 /// The places of leader, follower and witness in an order.
 const ORDERS: [[usize; 3]; 6] = [
@@ -46,7 +46,7 @@ pub(crate) async fn run(fault: Fault, seed: u64, length: Duration) {
     until_witness_is_idle(&trio.servers()).await;
     let (mut random, begun) = (Random::new(seed), Instant::now());
     // They have the address of the witness, too.
-    let clients = Workload::start(true, &trio.nodes.addresses(), &mut random);
+    let clients = Workload::start(&trio.nodes.addresses(), &mut random);
     let mut rounds = ORDERS.len();
     for order in ORDERS {
         // If the follower falls behind just before its leader fails, it must not take over. Such a round has all checks
@@ -69,7 +69,7 @@ pub(crate) async fn run(fault: Fault, seed: u64, length: Duration) {
     until_witness_is_idle(&trio.servers()).await;
     trio.expect_probe(trio.client(&[1, 2]).get("probe").await.unwrap());
     let seen = clients
-        .end(&mut Client::new(true, trio.nodes.addresses(), TIMEOUT))
+        .end(&mut Client::new(trio.nodes.addresses(), TIMEOUT))
         .await;
     println!(
         "witness, {fault:?}, {} s: {rounds} rounds; {seen}",
@@ -165,16 +165,13 @@ impl Trio {
                 "--stop-with-stdin",
                 "--dir",
             ]);
-            command.arg(dir);
+            command.arg(kv::data_dir(dir, id));
         } else {
             command = kv::serve(BINARY, id, &self.servers(), dir);
             command.args([
                 "--snapshot-after=300",
                 &format!("--witness={WITNESS}={witness}"),
             ]);
-            if id == 1 {
-                kv::init(BINARY, id, &self.servers(), dir);
-            }
         }
         self.nodes.processes.start(id, &mut command);
     }
@@ -183,10 +180,10 @@ impl Trio {
         [1, 2].map(|id| (id, self.nodes.address(id))).into()
     }
 
-    /// Returns a client of the servers among these nodes.
-    fn client(&self, ids: &[u64]) -> KvClient {
+    /// Returns a client that begins with the servers among these nodes.
+    fn client(&self, ids: &[u64]) -> Client {
         let mut servers = self.servers();
         servers.retain(|id, _| ids.contains(id));
-        KvClient::new(servers, TIMEOUT)
+        Client::new(watch::channel(servers).1, TIMEOUT)
     }
 }
