@@ -40,7 +40,7 @@ struct Options {
     /// The etcd to compare with, of version 3.4 or newer
     #[arg(long, default_value = "etcd", value_name = "PATH")]
     etcd: PathBuf,
-    /// The program `raftbare-kv`. Repeat this to compare it with another build
+    /// The program `raftbare-kv`. Repeat this to compare it with another build, which must be newer than 0.1.13
     #[arg(long)]
     raftbare: Vec<PathBuf>,
     /// The example `locks`. Repeat this to compare it with another build

@@ -6,9 +6,11 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
-use raftbare_kv::client::{Client, status};
 use raftbare_kv::free_ports;
-use raftbare_kv::pairs::Write;
+use raftbare_kv::pairs::{Found, Pairs, Query, Write};
+use raftbare_server::Client;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
 use tokio::time::sleep;
 
@@ -38,6 +40,8 @@ impl Kind {
 pub(crate) struct Servers {
     kind: Kind,
     addresses: Vec<String>,
+    /// A second address of each node. There, etcd listens for its peers, and the key-value server serves its metrics.
+    second_addresses: Vec<String>,
     commands: Vec<Command>,
     children: Vec<Child>,
 }
@@ -50,14 +54,14 @@ impl Servers {
             .iter()
             .map(|port| format!("127.0.0.1:{port}"))
             .collect();
-        let (addresses, for_nodes) = ports.split_at(3);
+        let (addresses, second) = ports.split_at(3);
         let mut commands = Vec::new();
         for node in 0..3 {
             let directory = directory.join(format!("{}", node + 1));
             let mut command = Command::new(program);
             match kind {
-                Kind::Etcd => etcd_arguments(&mut command, node, addresses, for_nodes),
-                Kind::Raftbare => raftbare_arguments(&mut command, node, addresses, &directory)?,
+                Kind::Etcd => etcd_arguments(&mut command, node, addresses, second),
+                Kind::Raftbare => raftbare_arguments(&mut command, node, addresses, second),
                 Kind::Locks => _ = command.arg((node + 1).to_string()),
             }
             fs::create_dir_all(&directory)?;
@@ -76,6 +80,7 @@ impl Servers {
                 Kind::Locks => locks::ADDRESSES.map(str::to_owned).into(),
                 _ => addresses.to_vec(),
             },
+            second_addresses: second.to_vec(),
             commands,
             children: Vec::new(),
         };
@@ -105,9 +110,9 @@ impl Servers {
     /// Returns the address of the leader: all clients go there.
     pub(crate) async fn leader(&self) -> Result<String> {
         for _ in 0..200 {
-            for address in &self.addresses {
+            for (address, second) in self.addresses.iter().zip(&self.second_addresses) {
                 let leads = match self.kind {
-                    Kind::Raftbare => status(address).await.is_ok_and(|it| it.role == "leader"),
+                    Kind::Raftbare => leads_raftbare(second).await.unwrap_or(false),
                     // The first node has created the cluster.
                     Kind::Locks => true,
                     Kind::Etcd => leads_etcd(address).await.unwrap_or(false),
@@ -124,12 +129,10 @@ impl Servers {
     pub(crate) async fn connect(&self, leader: &str) -> Result<Connection> {
         Ok(match self.kind {
             Kind::Raftbare => {
-                let id = self.addresses.iter().position(|it| it == leader);
-                let id = id.map_or(1, |place| place as u64 + 1);
-                let leader = [(id, leader.to_owned())].into();
-                Connection::Raftbare(Client::new(leader, Duration::from_secs(30)))
+                let client = Client::open([leader]).await?;
+                Connection::Raftbare(client.with_timeout(Duration::from_secs(30)))
             }
-            Kind::Locks => Connection::Locks(raftbare_server::Client::open([leader]).await?),
+            Kind::Locks => Connection::Locks(Client::open([leader]).await?),
             Kind::Etcd => Connection::Etcd(Box::new(etcd::Client::connect(leader).await?)),
         })
     }
@@ -147,30 +150,18 @@ impl Servers {
     }
 }
 
-fn raftbare_arguments(
-    command: &mut Command,
-    node: usize,
-    addresses: &[String],
-    directory: &Path,
-) -> Result<()> {
-    let peers = (1..).zip(addresses).map(|(id, at)| format!("{id}={at}"));
-    let peers = peers.collect::<Vec<_>>().join(",");
-    command.args(["serve", "--log", "warn", "--id", &(node + 1).to_string()]);
-    command.args(["--peers", &peers]);
-    if node == 0 {
-        let mut init = std::process::Command::new(command.as_std().get_program());
-        init.args(["init", "--id", "1", "--peers", &peers, "--dir"]);
-        // The binary of an older commit has no `init`.
-        if !init
-            .arg(directory.join("raftbare-kv-data"))
-            .output()?
-            .status
-            .success()
-        {
-            command.args(["--create-cluster", "1,2,3"]);
-        }
-    }
-    Ok(())
+fn raftbare_arguments(command: &mut Command, node: usize, addresses: &[String], http: &[String]) {
+    command.args(["serve", "--log-level", "warn", "--data-dir", "data"]);
+    command.args(["--peers", &addresses.join(","), "--allow-bootstrap", "true"]);
+    command.args(["--address", &addresses[node], "--http", &http[node]]);
+}
+
+async fn leads_raftbare(http: &str) -> Result<bool> {
+    let mut stream = TcpStream::connect(http).await?;
+    stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").await?;
+    let mut response = String::new();
+    stream.read_to_string(&mut response).await?;
+    Ok(response.contains("raftbare_role{role=\"leader\"} 1"))
 }
 
 fn etcd_arguments(command: &mut Command, node: usize, addresses: &[String], for_nodes: &[String]) {
@@ -219,8 +210,8 @@ fn peak_megabytes(process: u32) -> Option<f64> {
 
 /// The connection of a client.
 pub(crate) enum Connection {
-    Raftbare(Client),
-    Locks(raftbare_server::Client<Locks>),
+    Raftbare(Client<Pairs>),
+    Locks(Client<Locks>),
     Etcd(Box<etcd::Client>),
 }
 
@@ -230,8 +221,8 @@ impl Connection {
         let value = "x".repeat(len);
         match self {
             Self::Raftbare(client) => {
-                let written = client.write(Write::Put { key, value }).await;
-                written.map(drop).map_err(|error| anyhow!("{error}"))
+                let put = Write::Put { key, value };
+                Ok(client.write(Some(put)).await.map(drop)?)
             }
             Self::Locks(client) => Ok(client.write((key, value)).await.map(drop)?),
             Self::Etcd(client) => client.put(key, value).await,
@@ -242,8 +233,7 @@ impl Connection {
     pub(crate) async fn get(&mut self, key: String) -> Result<()> {
         let is_found = match self {
             Self::Raftbare(client) => {
-                let value = client.get(&key).await;
-                value.map_err(|error| anyhow!("{error}"))?.is_some()
+                matches!(client.query(Query::Get(key)).await?, Found::Value(Some(_)))
             }
             Self::Locks(client) => client.read(|it| it.0.contains_key(&key)).await?,
             Self::Etcd(client) => client.get(key).await?,
