@@ -5,7 +5,8 @@ use std::mem::MaybeUninit;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use raftbare_kit::ports;
+use raftbare_kit::process::Signal;
+use raftbare_kit::{Process, ports, wait};
 use rustix::fs::inotify::{self, CreateFlags, WatchFlags};
 
 fn kv(arguments: &[&str]) -> Command {
@@ -14,15 +15,14 @@ fn kv(arguments: &[&str]) -> Command {
     command
 }
 
-/// Starts a node with its store in this directory, and returns its log. The node stops at once, because its standard input
-/// is closed.
+/// Runs a node until it has a store in this directory, and returns its log.
 fn start_and_stop(dir: &Path) -> String {
-    let peers = format!("1={}", ports::address());
-    let mut node = kv(&["serve", "--id", "1", "--peers", &peers, "--stop-with-stdin"]);
-    let output = node.arg("--dir").arg(dir).output().unwrap();
-    let log = String::from_utf8(output.stderr).unwrap();
-    assert!(output.status.success(), "{log}");
-    log
+    let mut command = kv(&["serve", "--allow-bootstrap=true", "--stop-with-stdin"]);
+    command.args(["--peers", &ports::address(), "--data-dir"]);
+    let mut node = Process::start(command.arg(dir));
+    node.wait_for_log("listens");
+    node.shut_down();
+    node.log()
 }
 
 /// The name of a new directory is an entry of the directory above it. The node opens that one only to sync it.
@@ -63,8 +63,9 @@ fn users_learn_that_a_store_is_in_memory() {
 #[test]
 fn cluster_keeps_its_stores_in_the_working_directory() {
     let dir = tempfile::tempdir().unwrap();
-    let mut cluster = kv(&["cluster", "--port", "0", "--seconds", "1"]);
-    let output = cluster.current_dir(&dir).output().unwrap();
-    assert!(output.status.success(), "{output:?}");
-    assert!(dir.path().join("raftbare-kv-cluster/node-1.redb").exists());
+    let mut cluster = Process::start(kv(&["cluster", "--port", "0"]).current_dir(&dir));
+    let store = dir.path().join("raftbare-kv-cluster/node-1/store");
+    wait::blocking("node 1 has a store", || store.exists().then_some(()));
+    cluster.signal(Signal::INT);
+    assert!(cluster.wait().success());
 }

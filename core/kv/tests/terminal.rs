@@ -2,16 +2,12 @@
 #![cfg(unix)]
 
 use std::fs::File;
-use std::io::{Read as _, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
+use std::io::Read as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use raftbare::NodeId;
 use raftbare_kit::process::{Signal, signal};
 use raftbare_kit::{Process, ports, wait};
-use raftbare_kv::client::has_cluster_id;
-use raftbare_kv::v1::store;
 use rustix::fs::{Mode, OFlags, open};
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 
@@ -19,20 +15,24 @@ const KV: &str = env!("CARGO_BIN_EXE_raftbare-kv");
 
 /// A node that bootstraps its cluster alone. Returns the value of `--peers`, too.
 fn serve(dir: &Path) -> (Command, String) {
-    let addresses = [(1, ports::address())].into();
-    raftbare_kit::kv::init(KV, 1, &addresses, dir);
-    let peers = raftbare_kit::kv::peers(&addresses);
+    let peers = ports::address();
     let mut command = Command::new(KV);
-    command.args(["serve", "--id", "1", "--peers", &peers]);
-    command.arg("--dir").arg(dir);
+    command.args(["serve", "--allow-bootstrap=true", "--peers", &peers]);
+    command.arg("--data-dir").arg(dir);
     (command, peers)
 }
 
-/// Starts `raftbare-kv cluster`, whose node 1 has this port.
-fn cluster(dir: &Path, port: u16) -> Process {
+/// Starts `raftbare-kv cluster`, and waits until each node has committed some writes.
+fn cluster(dir: &Path) -> Process {
     let mut command = Command::new(KV);
-    command.args(["cluster", "--port", &port.to_string(), "--dir"]);
-    Process::start(command.arg(dir))
+    let mut cluster = Process::start(command.args(["cluster", "--port", "0", "--dir"]).arg(dir));
+    for id in 1..=3 {
+        find_line(&mut cluster, "the node commits", |line| {
+            let commit: u64 = line.split_whitespace().nth(4)?.parse().ok()?;
+            (row(line)?.0 == id && commit >= 30).then_some(())
+        });
+    }
+    cluster
 }
 
 /// Reads the output until `find` accepts a line.
@@ -65,38 +65,18 @@ impl Drop for Paused {
     }
 }
 
-/// The node hangs because it records to a pipe that is full.
-#[test]
-fn a_second_signal_ends_a_node_that_hangs() {
-    let dir = tempfile::tempdir().unwrap();
-    let path = dir.path().join("node-1.jsonl");
-    let mkfifo = Command::new("mkfifo").arg(&path).status();
-    assert!(mkfifo.unwrap().success());
-    let nonblocking = i32::try_from(OFlags::NONBLOCK.bits()).unwrap();
-    let mut pipe = File::options();
-    let pipe = pipe.read(true).write(true).custom_flags(nonblocking);
-    let mut pipe = pipe.open(&path).unwrap();
-    while pipe.write(&[b'\n'; 4_096]).is_ok() {}
-
-    let (mut command, _) = serve(dir.path());
-    let mut node = Process::start(command.arg("--record"));
-    node.wait_for_log("listens");
-    node.signal(Signal::INT);
-    node.wait_for_log("shutdown requested");
-    node.signal(Signal::INT);
-    assert_eq!(node.wait().code(), Some(1));
-}
-
 /// One of the nodes hangs because it was stopped.
 #[test]
 fn a_second_signal_ends_a_cluster_and_its_nodes() {
     let dir = tempfile::tempdir().unwrap();
-    let mut cluster = cluster(dir.path(), ports::consecutive(3).start);
+    let mut cluster = cluster(dir.path());
     let pid = find_line(&mut cluster, "node 1 runs", |line| match row(line)? {
         (1, pid, "leader" | "follower") => Some(pid),
         _ => None,
     });
     signal(pid, Signal::STOP);
+    let lock = File::open(dir.path().join("node-1/store/lock")).unwrap();
+    assert!(lock.try_lock().is_err());
     cluster.signal(Signal::INT);
     find_line(&mut cluster, "the cluster stops", |line| {
         line.find("press Ctrl-C again")
@@ -104,22 +84,14 @@ fn a_second_signal_ends_a_cluster_and_its_nodes() {
     cluster.signal(Signal::INT);
     assert_eq!(cluster.wait().code(), Some(1));
     // The store is free only when its process is gone.
-    let path = dir.path().join("node-1.redb");
-    wait::blocking("the store is free", || {
-        store::open(&path, NodeId::new(1), true).ok()
-    });
+    wait::blocking("the store is free", || lock.try_lock().ok());
 }
 
 /// The user pauses the leader in the table until another leader appears.
-#[tokio::test]
-async fn a_cluster_says_that_its_leader_stood_still() {
-    let (dir, ports) = (tempfile::tempdir().unwrap(), ports::consecutive(3));
-    let mut cluster = cluster(dir.path(), ports.start);
-    // The leader must not stand still before the cluster runs.
-    for address in ports.map(|port| format!("127.0.0.1:{port}")) {
-        let is_ready = async || has_cluster_id(&address).await.then_some(());
-        wait::until_some("the node has its cluster ID", is_ready).await;
-    }
+#[test]
+fn a_cluster_says_that_its_leader_stood_still() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut cluster = cluster(dir.path());
     while cluster.next_line().is_some() {}
     let leader = |line: &str| row(line).filter(|it| it.2 == "leader").map(|it| it.1);
     let paused = Paused(find_line(&mut cluster, "a node leads", leader));
@@ -154,7 +126,8 @@ fn an_interrupted_benchmark_cleans_up() {
 fn output_that_nobody_reads_is_not_an_error() {
     let closed = || Stdio::from(std::io::pipe().unwrap().1);
     let dir = tempfile::tempdir().unwrap();
-    let (mut command, peers) = serve(&dir.path().join("node"));
+    let node = dir.path().join("node");
+    let (mut command, peers) = serve(&node);
     // Its log goes nowhere.
     let _node = Process::start_with(&mut command, |it| it.stdin(Stdio::null()).stderr(closed()));
     let run = |arguments: &[&str], stdout: Stdio, stderr: Stdio| {
@@ -171,27 +144,17 @@ fn output_that_nobody_reads_is_not_an_error() {
     assert_eq!(client(&["put", "color", "red"]), Some(0));
     assert_eq!(client(&["get", "color"]), Some(0));
     assert_eq!(client(&["get", "shape"]), Some(1));
-    assert_eq!(client(&["status"]), Some(0));
-    assert_eq!(client(&["transfer", "1"]), Some(0));
-    assert_eq!(client(&["add-node", &peers]), Some(0));
-    assert_eq!(client(&["remove-node", "9"]), Some(0));
+    assert_eq!(client(&["list"]), Some(0));
+    for admin in [&["status"][..], &["transfer", "1"]] {
+        let arguments = [admin, &["--data-dir", node.to_str().unwrap()]].concat();
+        assert_eq!(run(&arguments, closed(), closed()), Some(0), "{admin:?}");
+    }
     let directory = dir.path().join("cluster");
     let directory = directory.to_str().unwrap();
     let cluster = ["cluster", "--port", "0", "--dir", directory];
     assert_eq!(run(&cluster, closed(), Stdio::null()), Some(0));
     let bench = ["bench", "--dir", directory];
     assert_eq!(run(&bench, closed(), Stdio::null()), Some(0));
-}
-
-#[test]
-fn sighup_does_not_end_a_node() {
-    let dir = tempfile::tempdir().unwrap();
-    let (mut command, _) = serve(dir.path());
-    let mut node = Process::start(&mut command);
-    node.wait_for_log("listens");
-    node.signal(Signal::HUP);
-    node.signal(Signal::TERM);
-    assert!(node.wait().success());
 }
 
 /// Runs the binary, and returns what it shows on a terminal.
@@ -228,8 +191,16 @@ fn control_characters_are_escaped_on_a_terminal_but_not_in_a_pipe() {
     let get = ["get", "key", "--peers", &peers];
     assert_eq!(in_pipe(&get).stdout, format!("{value}\n").as_bytes());
     assert_eq!(on_terminal(&get), "\\u{1b}[2Jone\ttwo\r\nthree\\r\r\n");
-    for node in ["\x1b[2J", "2=\x1b[2J", "1=127.0.0.1:1\x1b[2J"] {
-        let shown = on_terminal(&["add-node", node, "--peers", &peers]);
+    let put = in_pipe(&["put", "\x1b[2J", "value", "--peers", &peers]);
+    assert!(put.status.success(), "{put:?}");
+    let keys = on_terminal(&["list", "--peers", &peers]);
+    assert_eq!(keys, "\\u{1b}[2J\r\nkey\r\n");
+    for line in [
+        format!("get key \x1b[2J --peers {peers}"),
+        format!("get key --peers {peers}\x1b[2J"),
+        format!("get \x1b[2J --peers 1={peers}"),
+    ] {
+        let shown = on_terminal(&Vec::from_iter(line.split(' ')));
         assert!(shown.starts_with("error: "), "{shown:?}");
         assert!(!shown.contains('\x1b'), "{shown:?}");
     }

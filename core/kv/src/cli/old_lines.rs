@@ -33,7 +33,7 @@ struct OldLine {
 
 impl OldLine {
     fn parse(words: &[String]) -> Option<Self> {
-        let mut words = words.iter().peekable();
+        let mut words = words.iter();
         let mut line = Self {
             program: words.next()?.clone(),
             ..Self::default()
@@ -56,13 +56,7 @@ impl OldLine {
                     line.rest.extend(["--log-level".to_owned(), value()?]);
                 }
                 "--peers" => {
-                    let mut list = value()?;
-                    // The shell splits a list at the spaces after its commas.
-                    while let Some(more) =
-                        words.next_if(|it| list.ends_with(',') && it.contains(':'))
-                    {
-                        list += more;
-                    }
+                    let list = value()?;
                     let peers = list
                         .split(',')
                         .map(str::trim)
@@ -166,10 +160,12 @@ impl OldLine {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cli::words::with_whole_lists;
 
     /// Returns the last line of the refusal, without quotes.
     fn new_line(old: &str) -> Option<String> {
-        let words = Vec::from_iter(["kv"].into_iter().chain(old.split(' ')).map(str::to_owned));
+        let words = with_whole_lists(["kv"].into_iter().chain(old.split(' ')).map(Into::into));
+        let words = Vec::from_iter(words.into_iter().map(|it| it.into_string().unwrap()));
         let failure = refuse(&words).err()?;
         assert_eq!(failure.code, Failure::USAGE);
         let last = failure.message.lines().last()?;

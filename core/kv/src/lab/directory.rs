@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::util::failure::Failure;
 use crate::v1::adoption::node_ids_in;
 
 /// Returns the default, in the working directory.
@@ -18,6 +19,18 @@ pub(crate) fn of_server(dir: &Path, id: u64) -> PathBuf {
 /// Returns the data directory of a witness.
 pub(crate) fn of_witness(dir: &Path, id: u64) -> PathBuf {
     dir.join(format!("node-{id}.witness"))
+}
+
+/// Fails if an earlier release has left only stores of other nodes. These nodes would create a new cluster beside them.
+pub(crate) fn check_old_stores(dir: &Path, ids: &[u64]) -> Result<(), Failure> {
+    let old_ids = node_ids_in(dir).unwrap_or_default();
+    match old_ids.first() {
+        Some(other) if !ids.iter().any(|id| old_ids.contains(id)) => Err(Failure::usage(format!(
+            "{} has the data of node {other} from an earlier release: start that node with `serve`, or choose another --dir",
+            dir.display()
+        ))),
+        _ => Ok(()),
+    }
 }
 
 /// Returns whether this node has run as a server, in this release or in an earlier one.

@@ -111,6 +111,7 @@ impl Processes {
     }
 
     pub(crate) fn start_all(&mut self) -> Result<(), Failure> {
+        directory::check_old_stores(&self.dir, &self.ids())?;
         data_dir::create(&self.dir).map_err(|error| {
             let message = format!("cannot create a cluster in {}: {error}", self.dir.display());
             Failure::new(Failure::STORE, message)

@@ -257,7 +257,7 @@ impl OldStore {
 /// Renames the directory of an open log, and then closes the log.
 fn rename_durably(from: &Path, to: &Path, lock: Box<dyn Store>) -> io::Result<()> {
     // Windows cannot rename a directory with open files.
-    let lock = Some(lock).filter(|_| !cfg!(windows));
+    let lock = (!cfg!(windows)).then_some(lock);
     fs::rename(from, to)?;
     data_dir::sync_name(to)?;
     data_dir::sync_name(from)?;

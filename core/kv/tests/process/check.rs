@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::Path;
 
+use raftbare_kit::ports;
+
 use crate::harness::Nodes;
 use crate::{kv, said};
 
@@ -15,21 +17,24 @@ fn check(path: &Path) -> (Option<i32>, String) {
 
 /// Three servers with snapshots, changes of members, a transfer, a kill of the leader and a restart.
 fn recorded_cluster() -> Nodes {
-    let mut nodes = Nodes::stopped(3);
-    let options = ["--record", "--no-sync", "--snapshot-after", "2"];
-    nodes.bootstrap(1, &[1, 2], &options);
-    nodes.start(2, &options);
-    nodes.start(3, &options);
+    let start = |nodes: &mut Nodes, id: u64| {
+        let file = nodes.dir().join(format!("node-{id}.jsonl"));
+        let file = file.to_str().unwrap();
+        nodes.start(id, &["--record", file, "--snapshot-after", "2"]);
+    };
+    let mut nodes = Nodes::stopped(2);
+    (1..=2).for_each(|id| start(&mut nodes, id));
+    nodes.transfer(1);
     for value in ["red", "green", "blue"] {
         nodes.run(&["put", "color", value]);
     }
-    nodes.run(&["add-node", &nodes.peer(3)]);
-    nodes.run(&["transfer", "3"]);
+    nodes.addresses.insert(3, ports::address());
+    start(&mut nodes, 3);
+    nodes.transfer(3);
     nodes[3].kill();
     nodes.run(&["put", "color", "black"]);
-    nodes.start(3, &options);
-    nodes[3].wait_for_log("listens");
-    nodes.run(&["transfer", "3"]);
+    start(&mut nodes, 3);
+    nodes.transfer(3);
     (1..=3).for_each(|id| nodes[id].kill());
     nodes
 }
@@ -37,14 +42,14 @@ fn recorded_cluster() -> Nodes {
 #[test]
 fn recordings_of_servers_pass_and_one_forged_vote_is_refused_with_its_line_and_rule() {
     let nodes = recorded_cluster();
-    let (code, report) = check(&nodes.dir);
+    let (code, report) = check(nodes.dir());
     assert_eq!(code, Some(0), "{report}");
     assert!(report.starts_with("no rule is broken in "), "{report}");
     assert!(report.contains(" steps of 3 nodes"), "{report}");
     assert!(!report.contains("no step shows it"), "{report}");
 
     // Node 2 has voted for node 1, which could not have led without it. It now votes for node 3, too.
-    let file = nodes.dir.join("node-2.jsonl");
+    let file = nodes.dir().join("node-2.jsonl");
     let text = fs::read_to_string(&file).unwrap();
     let mut lines = Vec::from_iter(text.lines());
     let is_vote =
@@ -53,7 +58,7 @@ fn recordings_of_servers_pass_and_one_forged_vote_is_refused_with_its_line_and_r
     let forged = lines[vote].replace(r#""to":1"#, r#""to":3"#);
     lines.insert(vote + 1, &forged);
     fs::write(&file, lines.join("\n")).unwrap();
-    let (code, report) = check(&nodes.dir);
+    let (code, report) = check(nodes.dir());
     let (file, line) = (file.display(), vote + 2);
     let verdict = format!(
         "{file}:{line}: node 2 breaks One vote per term (§5.2): 2 votes for 1 and 3 in term "

@@ -10,14 +10,9 @@ use crate::harness::Nodes;
 
 #[test]
 fn a_frozen_leader_gives_out_no_lock_after_the_other_server_was_recovered() {
-    let address = ports::address();
-    let witness = ["--witness", &format!("4={address}")];
-    let mut nodes = Nodes::pair([&witness; 2]);
-    nodes.start_witness(4, &address, &[]);
-    nodes.until(&["status"], "voters [1, 2, 4]");
-    // A server that has been elected has the whole membership.
-    nodes.until(&["transfer", "2"], "node 2 leads");
-    nodes.until(&["transfer", "1"], "node 1 leads");
+    let (mut nodes, _) = Nodes::with_witness();
+    nodes.transfer(2);
+    nodes.transfer(1);
     nodes[2].kill();
     // The witness stores six positions, and then its grant.
     for _ in 0..15 {
@@ -25,32 +20,23 @@ fn a_frozen_leader_gives_out_no_lock_after_the_other_server_was_recovered() {
     }
     nodes[1].signal(Signal::STOP);
 
-    assert_eq!(
-        nodes.recover("2", "1,4", &address),
-        (Some(0), String::new())
-    );
-    // The servers stay partitioned: each has an address for the other one at which nothing listens.
+    let recover = ["recover", "--accept-data-loss"];
+    nodes.expect(2, &recover, 0, "Node 2 is the only member");
+    // The servers stay partitioned: node 1 has an address for node 2 at which nothing listens.
     let old = nodes.addresses[&1].clone();
     nodes.addresses = [(2, ports::address())].into();
     nodes.start(2, &[]);
     nodes.run(&["cas", "lock", "new"]);
 
     let mut client = Command::new(KV);
-    client.args(["cas", "lock", "old", "--peers", &format!("1={old}")]);
-    let mut client = Process::start(&mut client);
+    let mut client = Process::start(client.args(["cas", "lock", "old", "--peers", &old]));
     nodes[1].signal(Signal::CONT);
     let has_lock = client.wait().success();
     assert!(!has_lock, "two clients hold the lock");
-    assert_eq!(nodes.client(&["get", "lock"]).1, "new");
+    assert_eq!(nodes.run(&["get", "lock"]), "new");
 
-    nodes.addresses = [(1, old)].into();
-    nodes.until(&["status"], "its cluster was recovered on another server");
-    let (_, status, _) = nodes.client(&["status"]);
+    let status = nodes.until(1, &["status"], "was recovered on another server");
     assert!(!status.contains("erase"), "{status}");
     nodes[1].kill();
-    let (code, error) = nodes.recover("1", "2,4", &address);
-    assert!(
-        code != Some(0) && error.contains("already recovered on node 2"),
-        "{code:?}: {error}"
-    );
+    nodes.expect(1, &recover, 1, "already recovered on node 2");
 }

@@ -4,8 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use raftbare_kit::kv;
-use raftbare_kv::protocol::encode;
+use raftbare_kv::v1::state::encode;
 use raftbare_server::internal::checksum::checksum;
 
 use crate::KV;
@@ -35,26 +34,26 @@ fn record_another_state(path: &Path) {
 
 #[test]
 fn only_another_executable_with_other_results_is_refused() {
-    let mut nodes = Nodes::new(1);
+    let mut nodes = Nodes::running(1, &[]);
     let dir = nodes.dir().to_owned();
     let [first, second] = ["a", "b"].map(|byte| rebuild(&dir, byte));
     let start = |nodes: &mut Nodes, executable| {
-        let mut command = kv::serve(executable, 1, &nodes.addresses, &dir);
+        let mut command = nodes.serve(executable, 1);
         (**nodes).start(1, &mut command);
     };
     nodes.run(&["put", "color", "red"]);
     nodes.stop(1);
 
     start(&mut nodes, &first);
-    nodes.until(&["get", "color"], "red");
+    assert_eq!(nodes.run(&["get", "color"]), "red");
     nodes.run(&["put", "color", "green"]);
     nodes.stop(1);
 
-    record_another_state(&dir.join("replay-check-1"));
+    record_another_state(&nodes.data_dir(1).join("store/replay-check-1"));
     start(&mut nodes, &second);
     let (code, error) = nodes.exit_of(1);
     assert_eq!(code, Some(3));
     assert!(error.contains("gets another state"), "{error}");
     start(&mut nodes, &first);
-    nodes.until(&["get", "color"], "green");
+    assert_eq!(nodes.run(&["get", "color"]), "green");
 }

@@ -12,29 +12,33 @@ use crate::harness::Nodes;
 const KEYS: u64 = 40;
 const VALUE_LEN: u64 = 30_000;
 const STATE_LEN: u64 = KEYS * VALUE_LEN;
-/// A snapshot is due after 100 entries. Each `put` adds two, because it opens a session.
-const PUTS_UNTIL_SNAPSHOT: u64 = 50 - KEYS;
+const SNAPSHOT_AFTER: u64 = 50;
+const SAVED: &str = "saved a snapshot";
 
 fn value() -> String {
     "x".repeat(VALUE_LEN as usize)
 }
 
-/// Starts a lone server without a snapshot, whose state is too large to be encoded in memory.
-fn filled(arguments: &[&str]) -> Nodes {
-    let mut nodes = Nodes::stopped(1);
-    nodes.bootstrap(1, &[1], &[&["--snapshot-after=100"], arguments].concat());
+/// Starts a lone server whose state is too large to be encoded in memory. Its only snapshot is that of the new cluster.
+fn filled() -> Nodes {
+    let mut nodes = Nodes::running(1, &[&format!("--snapshot-after={SNAPSHOT_AFTER}")]);
+    nodes[1].wait_for_log(SAVED);
     for key in 0..KEYS {
         nodes.run(&["put", &key.to_string(), &value()]);
     }
-    assert!(!nodes[1].log().contains("saved a snapshot"));
+    assert_eq!(snapshots(&nodes), 1);
     nodes
 }
 
-fn cause_snapshot(nodes: &mut Nodes) {
-    for _ in 0..PUTS_UNTIL_SNAPSHOT {
+fn snapshots(nodes: &Nodes) -> usize {
+    nodes[1].log().matches(SAVED).count()
+}
+
+fn cause_snapshot(nodes: &Nodes) {
+    for _ in KEYS..SNAPSHOT_AFTER {
         nodes.run(&["put", "color", "red"]);
     }
-    nodes[1].wait_for_log("saved a snapshot");
+    wait::blocking(SAVED, || (snapshots(nodes) == 2).then_some(()));
 }
 
 fn written_bytes(nodes: &Nodes) -> u64 {
@@ -51,9 +55,9 @@ fn expect_values(nodes: &Nodes) {
 
 #[test]
 fn a_snapshot_is_written_once() {
-    let mut nodes = filled(&[]);
+    let mut nodes = filled();
     let before = written_bytes(&nodes);
-    cause_snapshot(&mut nodes);
+    cause_snapshot(&nodes);
     let percent = (written_bytes(&nodes) - before) * 100 / STATE_LEN;
     assert!((100..125).contains(&percent), "{percent} % of the state");
     nodes.stop(1);
@@ -74,12 +78,12 @@ fn a_snapshot_whose_fsync_fails_does_not_replace_the_log() {
 
 /// Directs the first snapshot to a device. The server must stop with these words, and start again with its values.
 fn fail_snapshot(device: &str, words: &str) {
-    let mut nodes = filled(&[]);
-    let file = nodes.dir.join("node-1.store/own.new");
+    let mut nodes = filled();
+    let file = nodes.data_dir(1).join("store/own.new");
     symlink(device, &file).unwrap();
     let mut put = Command::new(KV);
-    put.args(["put", "color", "red", "--peers", &nodes.peer(1)]);
-    for _ in 0..PUTS_UNTIL_SNAPSHOT {
+    put.args(["put", "color", "red", "--peers", &nodes.peers()]);
+    for _ in KEYS..SNAPSHOT_AFTER {
         // A client keeps trying for seconds after the server has stopped.
         let mut client = Process::start(&mut put);
         wait::blocking("the put ends", || client.status().or(nodes[1].status()));

@@ -9,16 +9,14 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Instant;
 
-use raftbare_kit::{Processes, kv, wait};
-use raftbare_kv::client::survey;
+use raftbare_kit::{Processes, wait};
 use raftbare_service::witness::{Engine, Reader};
 use rustix::fs::{Mode, OFlags, open};
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
+use serde_json::{Value, json};
 
 use crate::KV;
-use crate::harness::Nodes;
-
-const SAFE: &str = "fault tolerance: any one member can fail";
+use crate::harness::{Nodes, SAFE};
 
 struct Site {
     nodes: Nodes,
@@ -30,7 +28,7 @@ impl Site {
     /// Only the port of server 1 passes for hardware.
     fn start() -> Self {
         let mut nodes = Nodes::stopped(2);
-        let shim = nodes.dir.join("shim.so");
+        let shim = nodes.dir().join("shim.so");
         let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/process/stuck_devices.c");
         let mut cc = Command::new("cc");
         cc.args(["-shared", "-fPIC", "-o"]).args([&shim, &source]);
@@ -40,24 +38,23 @@ impl Site {
         let (board, started) = (Arc::new(Mutex::new(board)), Instant::now());
         let _ports = [1, 2].map(|id| {
             let (path, port) = connect(board.clone(), started);
-            let gates = nodes.dir.join(format!("gates-{id}"));
+            let gates = nodes.dir().join(format!("gates-{id}"));
             fs::create_dir(&gates).unwrap();
-            let mut command = kv::serve(KV, id, &nodes.addresses, &nodes.dir);
+            let mut command = nodes.serve(KV, id);
             command.arg(format!("--witness=3={path}")).env("PORT", path);
             command.env("LD_PRELOAD", &shim).env("GATES", gates);
             if id == 1 {
-                nodes.init(1, &[1, 2]);
                 command.env("HARDWARE", "1");
             }
             Processes::start(&mut nodes, id, &mut command);
             port
         });
-        nodes.until(&["status"], SAFE);
+        nodes.until(1, &["status"], SAFE);
         Self { nodes, _ports }
     }
 
     fn gate(&self, id: u64, name: &str) -> PathBuf {
-        self.nodes.dir.join(format!("gates-{id}/{name}"))
+        self.nodes.dir().join(format!("gates-{id}/{name}"))
     }
 
     fn block(&self, id: u64, call: &str) {
@@ -110,6 +107,7 @@ fn a_stuck_port_at_the_leader_and_at_the_follower_delays_no_write() {
     }
     site.serve_during("write");
     site.nodes.until(
+        1,
         &["status"],
         "node 1 or 2 would stop the service (node 3 is unavailable)",
     );
@@ -122,35 +120,26 @@ fn a_stuck_port_at_the_leader_and_at_the_follower_delays_no_write() {
         site.serve_during(call);
         (1..=2).for_each(|id| site.release(id, call));
     }
-    site.nodes.until(&["status"], SAFE);
+    site.nodes.until(1, &["status"], SAFE);
     let uses = |id| ["in-exclusive-use", "in-shared-use"].map(|it| site.gate(id, it).exists());
     assert_eq!([1, 2].map(uses), [[true, false], [false, true]]);
 }
 
-#[tokio::test]
-async fn a_restart_script_waits_for_a_server_that_lacks_writes() {
+#[test]
+fn a_restart_script_waits_for_a_server_that_lacks_writes() {
     let site = Site::start();
-    let wait = |seconds| {
-        let dir = site.nodes.dir.to_str().unwrap();
-        crate::kv(&["wait", "--dir", dir, "--timeout", seconds])
-    };
-    site.nodes.until(&["transfer", "1"], "node 1 leads");
+    let nodes = &site.nodes;
+    nodes.transfer(1);
     site.block(2, "sync");
-    site.nodes.run(&["put", "color", "red"]);
+    nodes.run(&["put", "color", "red"]);
     let expected = "node 1 or 3 would stop the service (node 2 lacks committed entries";
-    for address in site.nodes.addresses.values() {
-        wait::until_ok(expected, async || {
-            let (.., tolerance) = survey(address).await.map_err(|it| it.to_string())?;
-            let text = tolerance.unwrap().to_string();
-            text.contains(expected).then_some(()).ok_or(text)
-        })
-        .await;
-    }
-    let (code, error) = crate::said(&wait("4"));
-    assert!(
-        code == Some(1) && error.contains("stop no member"),
-        "{error}"
-    );
+    nodes.until(1, &["status"], expected);
+    wait::blocking("the follower knows that, too", || {
+        let (_, text) = nodes.admin(2, &["status", "--json"]);
+        let status = &serde_json::from_str::<Value>(&text).ok()?["members"][1]["status"];
+        (status["fault_tolerance"]["critical_members"] == json!([1, 3])).then_some(())
+    });
+    nodes.expect(1, &["wait", "--timeout", "4"], 1, "stop no member");
     site.release(2, "sync");
-    assert!(wait("60").status.success());
+    nodes.expect(1, &["wait", "--timeout", "60"], 0, SAFE);
 }
