@@ -127,7 +127,7 @@ async fn a_command_that_fits_into_no_frame_is_refused() {
 }
 
 #[tokio::test]
-async fn a_client_notices_the_port_of_the_key_value_server() {
+async fn a_client_notices_the_port_of_a_key_value_server_of_0_1_13() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     tokio::spawn(async move {
@@ -151,5 +151,6 @@ async fn a_node_of_0_1_12_is_refused_with_the_upgrade_step() {
     let response = read_frame(&mut stream, 100).await.unwrap();
     assert_eq!(response[0], 1, "the response is not `Err`");
     read_frame(&mut stream, 100).await.unwrap_err();
-    logged("runs raftbare before 0.1.13: stop it, and upgrade it").await;
+    logged("runs raftbare before 0.1.13, or raftbare-kv before 0.1.14: stop it, and upgrade it")
+        .await;
 }

@@ -5,7 +5,7 @@ use std::fs;
 
 use raftbare_kit::proxy::{Link, Proxy};
 use raftbare_kit::wait::{until, until_ok, until_some};
-use raftbare_server::custom::record_of_witness;
+use raftbare_server::internal::witness::record_at;
 use raftbare_server::{Problem, Witness};
 
 use crate::numbers::{Cluster, prepared, push, running};
@@ -128,10 +128,7 @@ async fn a_shutdown_says_whether_it_has_handed_over() {
         let text = shut_down(&mut cluster, leader).await;
         // The successor has committed its first entry without the witness, so either server could start first.
         cluster[3 - leader].read(|_| ()).await.unwrap();
-        let record = record_of_witness(cluster.address(HOST))
-            .await
-            .unwrap()
-            .unwrap();
+        let record = record_at(cluster.address(HOST)).await.unwrap().unwrap();
         if !text.contains("taken over") && record.last.0 < record.term {
             return Some(leader);
         }

@@ -1,27 +1,27 @@
-//! [`Cluster`]: three processes, with a proxy from each to each.
+//! [`Cluster`]: three processes, each behind a proxy through which the others reach it.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use raftbare_kit::process::this_test;
+use raftbare_kit::proxy::sender_of_handshake;
 use raftbare_kit::{Link, Processes, Proxy, wait};
 
-use crate::node::{Child, View};
+use crate::node::{Child, Settings, View};
 
 pub(crate) type Views = BTreeMap<u64, View>;
 
 pub(crate) struct Cluster {
     pub(crate) nodes: Processes,
-    /// By sender and receiver.
-    proxies: BTreeMap<(u64, u64), Proxy>,
+    proxies: BTreeMap<u64, Proxy>,
     views: Views,
 }
 
 impl Cluster {
     pub(crate) fn start() -> Self {
         let nodes = Processes::new(3);
-        let links = [(1, 2), (1, 3), (2, 1), (2, 3), (3, 1), (3, 2)];
-        let proxies = links.map(|link| (link, Proxy::new(&nodes.addresses[&link.1])));
+        let proxy = |id| Proxy::by_sender(&nodes.addresses[&id], sender_of_handshake);
+        let proxies = [1, 2, 3].map(|id| (id, proxy(id)));
         let mut this = Self {
             nodes,
             proxies: proxies.into(),
@@ -32,17 +32,23 @@ impl Cluster {
     }
 
     pub(crate) fn start_node(&mut self, id: u64) {
-        let mut routes = self.nodes.addresses.clone();
-        for ((_, to), proxy) in self.proxies.range((id, 1)..=(id, 3)) {
-            routes.insert(*to, proxy.address().to_owned());
-        }
-        let node = Child::Node(id, self.nodes.data_dir(id), routes);
+        let proxies = self.proxies.iter();
+        let node = Child::Node(Settings {
+            id,
+            directory: self.nodes.data_dir(id),
+            listen: self.nodes.addresses[&id].clone(),
+            first_nodes: proxies
+                .map(|(&id, it)| (id, it.address().to_owned()))
+                .collect(),
+        });
         self.nodes.start(id, &mut this_test(crate::HOST, &node));
     }
 
     /// Sets the state of links, which are pairs of a sender and a receiver.
     pub(crate) fn set(&self, links: &[(u64, u64)], state: Link) {
-        links.iter().for_each(|link| self.proxies[link].set(state));
+        for (from, to) in links {
+            self.proxies[to].set_from(*from, state);
+        }
     }
 
     /// Returns the last view that each node has printed.
@@ -68,14 +74,17 @@ impl Cluster {
         })
     }
 
-    /// Waits until all nodes have the same leader, know why, and have no problem. Returns the leader and its term.
+    /// Waits until all nodes have applied an entry, have the same leader, know why, and have no problem. Returns the leader and its term.
     pub(crate) fn calm_leader(&mut self) -> (u64, u64) {
         wait::blocking("the cluster is calm", || {
             let views = self.views();
             let leader = views[&1].leader?;
             let is_calm = |it: &View| {
                 let last = it.changes.last().map(|it| (it.leader, it.term));
-                it.leader == Some(leader) && last == it.leader && it.problems.is_empty()
+                it.has_applied
+                    && it.leader == Some(leader)
+                    && last == it.leader
+                    && it.problems.is_empty()
             };
             views.values().all(is_calm).then_some(leader)
         })

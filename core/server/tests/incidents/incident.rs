@@ -87,11 +87,15 @@ impl Incident {
     pub(crate) fn end_after(mut self, duration: Duration) -> Option<LeaderChange> {
         let term = self.term;
         let next = |view: &View| view.changes.iter().copied().find(|it| it.term > term);
-        // Only a starved leader can survive.
-        let seconds = if self.busy_loops.is_empty() { 60 } else { 15 };
-        let first = self
-            .cluster
-            .find(seconds, |it| it.values().find_map(next))?;
+        let is_starved = !self.busy_loops.is_empty();
+        let seconds = if is_starved { 15 } else { 60 };
+        let first = self.cluster.find(seconds, |it| it.values().find_map(next));
+        assert!(
+            first.is_some() || is_starved,
+            "only a starved leader can survive: {:#?}",
+            self.cluster.views()
+        );
+        let first = first?;
         thread::sleep(duration);
         self.end();
         let agreed = |views: &Views| {

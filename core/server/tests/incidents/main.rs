@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use raftbare::NodeId;
 use raftbare_kit::{Link, wait};
-use raftbare_server::{Cause, Problem, Trouble};
+use raftbare_server::{Cause, Finding, Problem, Trouble};
 
 use crate::cluster::Cluster;
 use crate::incident::Incident;
@@ -30,7 +30,7 @@ fn the_trouble_of_a_follower_is_in_its_status_and_log_and_in_those_of_the_leader
         for id in [leader, follower] {
             let is_reported = || cluster.views()[&id].problems.contains(&text).then_some(());
             wait::blocking(&format!("node {id} reports `{text}`"), is_reported);
-            cluster.nodes[id].wait_for_log(&text);
+            cluster.nodes[id].wait_for_log(&Finding::of(problem).fact);
         }
     };
     let (node, from) = (NodeId::new(follower), NodeId::new(leader));

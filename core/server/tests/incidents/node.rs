@@ -2,30 +2,36 @@
 
 use std::collections::BTreeMap;
 use std::error::Error;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::thread;
 use std::time::Duration;
 
-use raftbare::NodeId;
 use raftbare::replica::Batch;
 use raftbare_kit::process::{child_settings, stdin_lines};
-use raftbare_server::custom::{Custom, Dialect};
 use raftbare_server::internal::store::{
-    LogStore, Owner, Payload, ReadSnapshot, SnapshotFile, Store, StoreError,
+    LogStore, Payload, ReadSnapshot, SnapshotFile, Store, StoreError,
 };
 use raftbare_server::{Context, LeaderChange, Problem, Service, StateMachine};
 use serde::{Deserialize, Serialize};
-use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 
 /// The job of a child process. It ends with its standard input.
 #[derive(Serialize, Deserialize)]
 pub(crate) enum Child {
-    /// The node ID, the data directory, and the address of each node as this node must use it.
-    Node(u64, PathBuf, BTreeMap<u64, String>),
+    Node(Settings),
     BusyLoop,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Settings {
+    pub(crate) id: u64,
+    pub(crate) directory: PathBuf,
+    /// The address behind this node's proxy.
+    pub(crate) listen: String,
+    /// The addresses of the proxies.
+    pub(crate) first_nodes: BTreeMap<u64, String>,
 }
 
 /// The part of its status that a node prints.
@@ -33,6 +39,8 @@ pub(crate) enum Child {
 pub(crate) struct View {
     /// With its term.
     pub(crate) leader: Option<(u64, u64)>,
+    /// Until then, the node can lack the entry that makes it a voter.
+    pub(crate) has_applied: bool,
     pub(crate) changes: Vec<LeaderChange>,
     pub(crate) problems: Vec<String>,
 }
@@ -84,29 +92,11 @@ impl Store for SlowStore {
     }
 }
 
-/// The handshakes of every service.
-#[derive(Debug)]
-struct Plain;
-
-impl Dialect for Plain {
-    fn prefix(&self, _to: u64) -> Vec<u8> {
-        Vec::new()
-    }
-
-    fn refusal(&self, _response: &[u8]) -> Option<String> {
-        None
-    }
-
-    fn explain(&self, problem: Problem) -> String {
-        problem.to_string()
-    }
-}
-
 /// Does the job of a child process and exits, if this process is a child.
 pub(crate) fn run_if_child() {
     match child_settings() {
         None => return,
-        Some(Child::Node(id, directory, routes)) => run(id, &directory, routes).unwrap(),
+        Some(Child::Node(settings)) => run(settings).unwrap(),
         Some(Child::BusyLoop) => {
             let stdin = stdin_lines();
             while !stdin.is_closed() {}
@@ -116,14 +106,14 @@ pub(crate) fn run_if_child() {
 }
 
 #[tokio::main(flavor = "current_thread")]
-async fn run(
-    id: u64,
-    directory: &Path,
-    routes: BTreeMap<u64, String>,
-) -> Result<(), Box<dyn Error>> {
+async fn run(settings: Settings) -> Result<(), Box<dyn Error>> {
     let log = tracing_subscriber::fmt().with_ansi(false);
     log.with_writer(std::io::stderr).init();
-    let service = Arc::new(start(id, directory, routes).await?);
+    let builder = Service::<Count>::builder(settings.id, settings.directory)
+        .first_nodes(settings.first_nodes)
+        .listen(settings.listen)
+        .wrap_store(|store| Box::new(SlowStore(store)));
+    let service = Arc::new(builder.start().await?);
     tokio::spawn(show(service.clone()));
     let writer = service.clone();
     // A stalled disk shows only if there is something to write.
@@ -164,47 +154,13 @@ async fn run(
     Ok(service.shutdown().await?)
 }
 
-async fn start(
-    id: u64,
-    directory: &Path,
-    routes: BTreeMap<u64, String>,
-) -> Result<Service<Count>, Box<dyn Error>> {
-    let owner = Owner {
-        id: NodeId::new(id),
-        format: 1,
-    };
-    if !LogStore::exists(directory)? {
-        LogStore::make(directory, owner, |_| Ok(()))?;
-    }
-    let (store, stored) = LogStore::open(directory, owner, true)?;
-    let custom = Custom {
-        store: (Box::new(SlowStore(store)), stored),
-        routes,
-        dialect: Arc::new(Plain),
-        recorder: None,
-        snapshot_after: 1_000_000,
-    };
-    let listener = TcpListener::bind(&custom.routes[&id]).await?;
-    let (service, access) = custom.start(Service::builder(id, directory)).await?;
-    let access = Arc::new(access);
-    let shared = access.clone();
-    access.accept(listener, move |incoming, hello| {
-        let access = shared.clone();
-        async move { access.serve(incoming, &hello).await }
-    })?;
-    if id == 1 {
-        let voters = [1, 2, 3].map(NodeId::new);
-        access.visit(move |it| it.engine.bootstrap(&voters)).await;
-    }
-    Ok(service)
-}
-
 async fn show(service: Arc<Service<Count>>) {
     let mut shown = View::default();
     loop {
         let status = service.status();
         let view = View {
             leader: status.leader.map(|id| (id, status.term)),
+            has_applied: status.applied > 0,
             changes: status.leader_changes,
             problems: status.problems.iter().map(Problem::to_string).collect(),
         };
