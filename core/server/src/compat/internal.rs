@@ -6,7 +6,7 @@
 )]
 
 pub mod accept {
-    pub use crate::net::accept::{ConnectionPermit, accept, raise_file_limit};
+    pub use crate::net::accept::{accept, raise_file_limit};
 }
 
 pub mod checksum {
@@ -19,28 +19,16 @@ pub mod disk {
 
 pub mod data_dir {
     pub use crate::storage::atomic_file::replace;
-    pub use crate::storage::data_dir::{
-        check_name, create, create_private, is_in_memory, sync_name,
-    };
+    pub use crate::storage::data_dir::{check_name, create, is_in_memory, sync_name};
 }
 
 pub mod frames {
-    pub use crate::net::frames::{
-        Frame, buffered, read_frame, read_value, write_frame, write_value,
-    };
-}
-
-pub mod links {
-    pub use crate::net::links::connect;
-}
-
-pub mod listen {
-    pub use crate::net::listen::{Settings, listen, unless_protected};
+    pub use crate::net::frames::{read_frame, write_frame, write_value};
 }
 
 #[cfg(feature = "log")]
 pub mod log {
-    pub use crate::telemetry::log::{EscapedFields, LEVELS, LevelFilter, parse_level, subscriber};
+    pub use crate::telemetry::log::{LEVELS, LevelFilter, parse_level, subscriber};
 }
 
 pub mod peer_list {
@@ -48,7 +36,7 @@ pub mod peer_list {
 }
 
 pub mod recorder {
-    pub use crate::telemetry::recorder::{EventKind, Recorder, line_about};
+    pub use crate::telemetry::recorder::{EventKind, line_about};
     pub use crate::telemetry::watch_feed::WATCH_PORT;
 }
 
@@ -63,18 +51,13 @@ pub mod store {
     };
 }
 
-pub mod stream {
-    pub use crate::net::stream::{CONNECT_TIMEOUT, Connection, Stream};
-}
-
 pub mod text {
     pub use crate::util::text::one_line;
 }
 
+#[cfg(feature = "ctl")]
 pub mod tls {
-    #[cfg(feature = "ctl")]
     pub use crate::ctl::TlsFlags;
-    pub use crate::net::tls::Tls;
 }
 
 pub mod witness {

@@ -18,7 +18,7 @@ mod pending;
 pub(crate) use limit::ClientLimit;
 pub(crate) use limit::file_limit;
 pub use limit::raise_file_limit;
-pub use pending::ConnectionPermit;
+pub(crate) use pending::ConnectionPermit;
 use pending::{PendingHandshakes, Serve};
 
 /// Serves each connection in its own task. `serve` must drop the permit as soon as the handshake is complete.

@@ -26,7 +26,7 @@ const TCP_USER_TIMEOUT: Duration = Duration::from_secs(5);
 ///
 /// Name resolution, the TCP connection and the handshake each have their own timeout, of a second for each round trip.
 /// So clients and tools, which know no election timeout, reach a node in any region.
-pub async fn connect(
+pub(crate) async fn connect(
     address: &str,
     hello: &[u8],
     tls: Option<&Tls>,

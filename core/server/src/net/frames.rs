@@ -18,11 +18,11 @@ const MAX_PREALLOCATION: usize = 1 << 16;
 
 /// A frame to send. Its header is computed last.
 #[derive(Debug)]
-pub struct Frame(Vec<u8>);
+pub(crate) struct Frame(Vec<u8>);
 
 impl Frame {
     /// Builds a frame from the bytes that `write` appends.
-    pub fn new(write: impl FnOnce(&mut Vec<u8>)) -> Self {
+    pub(crate) fn new(write: impl FnOnce(&mut Vec<u8>)) -> Self {
         let mut bytes = Vec::with_capacity(INITIAL_CAPACITY);
         bytes.resize(HEADER, 0);
         write(&mut bytes);
@@ -30,12 +30,16 @@ impl Frame {
     }
 
     /// Returns the bytes after the header.
-    pub fn content(&self) -> &[u8] {
+    pub(crate) fn content(&self) -> &[u8] {
         &self.0[HEADER..]
     }
 
     /// Writes the frame, if its content has at most `max` bytes.
-    pub async fn write(self, to: &mut (impl AsyncWrite + Unpin), max: usize) -> io::Result<()> {
+    pub(crate) async fn write(
+        self,
+        to: &mut (impl AsyncWrite + Unpin),
+        max: usize,
+    ) -> io::Result<()> {
         if self.content().len() > max {
             let message = format!("cannot send a frame of more than {max} bytes");
             return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
@@ -143,12 +147,12 @@ pub async fn write_value(
 }
 
 /// Adds a small buffer: a short frame takes one system call, and most of a long frame bypasses the buffer.
-pub fn buffered<T: AsyncRead>(stream: T) -> BufReader<T> {
+pub(crate) fn buffered<T: AsyncRead>(stream: T) -> BufReader<T> {
     BufReader::with_capacity(1 << 10, stream)
 }
 
 /// Reads a value that [`write_value`] has written.
-pub async fn read_value<T: DeserializeOwned>(
+pub(crate) async fn read_value<T: DeserializeOwned>(
     from: &mut (impl AsyncRead + Unpin),
     max: usize,
 ) -> io::Result<T> {

@@ -13,8 +13,7 @@ use tokio::runtime::Handle;
 use tokio::time::sleep;
 use tracing::{debug, info, warn};
 
-pub(crate) use super::connect::MAX_HANDSHAKE;
-pub use super::connect::connect;
+pub(crate) use super::connect::{MAX_HANDSHAKE, connect};
 use super::frames::Frame;
 use super::outbox::Outbox;
 use super::stream::Stream;

@@ -26,18 +26,18 @@ const DEBIAN_HOSTNAME: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 0, 1, 1));
 
 /// How the application names its settings, for use in log and error messages.
 #[derive(Debug, Clone, Copy)]
-pub struct Settings {
+pub(crate) struct Settings {
     /// The name of the setting for the node ID.
-    pub id: &'static str,
+    pub(crate) id: &'static str,
     /// The name of the setting that overrides the listen address.
-    pub listen: &'static str,
+    pub(crate) listen: &'static str,
     /// If the port must stay on loopback: the ways to lift that limit, for the error.
-    pub loopback_only: Option<&'static str>,
+    pub(crate) loopback_only: Option<&'static str>,
 }
 
 /// Returns [`Settings::loopback_only`] for a port that can have TLS.
 #[must_use]
-pub fn unless_protected(has_tls: bool, is_trusted: bool) -> Option<&'static str> {
+pub(crate) fn unless_protected(has_tls: bool, is_trusted: bool) -> Option<&'static str> {
     let remedy = match cfg!(feature = "tls") {
         true => {
             "turn on TLS with `tls`, or set `trusted_network` if only trusted machines can reach the port"
@@ -70,7 +70,7 @@ pub(crate) fn check_exposure(
 }
 
 /// Opens the listeners of a node that advertises `address`. If `explicit` is given, listens there instead.
-pub async fn listen(
+pub(crate) async fn listen(
     address: &str,
     explicit: Option<&str>,
     settings: Settings,

@@ -10,7 +10,7 @@ use super::tls_report::Inspection;
 
 /// TLS settings, which cannot be constructed without the feature `tls`.
 #[derive(Debug, Clone)]
-pub enum Tls {}
+pub(crate) enum Tls {}
 
 impl Tls {
     pub(crate) fn check(&self) -> Result<(), String> {

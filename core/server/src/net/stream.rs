@@ -7,12 +7,15 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 
 /// The timeout for each step of opening a connection, such as the TCP connect or the handshake.
-pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A connection, with or without TLS.
-pub type Stream = Box<dyn Connection>;
+pub(crate) type Stream = Box<dyn Connection>;
 
 /// The traits that every [`Stream`] implements.
-pub trait Connection: AsyncRead + AsyncWrite + Debug + Send + Sync + Unpin + Any {}
+pub(crate) trait Connection:
+    AsyncRead + AsyncWrite + Debug + Send + Sync + Unpin + Any
+{
+}
 
 impl<T: AsyncRead + AsyncWrite + Debug + Send + Sync + Unpin + Any> Connection for T {}

@@ -1,6 +1,7 @@
 //! Launches the thread of a node, and waits until that node has a cluster. Nothing here knows the type of the state machine.
 
 use std::path::PathBuf;
+#[cfg(feature = "http")]
 use std::sync::Arc;
 use std::thread;
 use std::time::Duration;

@@ -72,7 +72,7 @@ pub fn create(path: &Path) -> io::Result<()> {
 }
 
 /// Creates a directory that other users cannot open, on Unix. An existing directory keeps its permissions.
-pub fn create_private(path: &Path) -> io::Result<()> {
+pub(crate) fn create_private(path: &Path) -> io::Result<()> {
     let mut builder = DirBuilder::new();
     #[cfg(unix)]
     builder.mode(0o700);

@@ -65,7 +65,7 @@ struct Event<'a> {
 }
 
 /// Writes a recording. After an error it logs one warning, and the node continues unrecorded.
-pub struct Recorder {
+pub(crate) struct Recorder {
     /// The output. `None` once the recording has ended.
     file: Option<BufWriter<Box<dyn Write + Send>>>,
     /// The numbers of bytes and events that may still be written.
@@ -84,7 +84,7 @@ pub struct Recorder {
 impl Recorder {
     /// Starts a recording, or appends to the one in this file. The recording ends early enough that the visualizer can open
     /// the recordings of `nodes` nodes together.
-    pub fn open(path: &Path, nodes: usize) -> std::io::Result<Self> {
+    pub(crate) fn open(path: &Path, nodes: usize) -> std::io::Result<Self> {
         let file = File::options().create(true).append(true).open(path)?;
         let (mut bytes, mut events) = (0, 0);
         // The path can also be a pipe to another process.
@@ -131,7 +131,7 @@ impl Recorder {
     }
 
     /// Records an event. `node` is the state after the event.
-    pub fn record(&mut self, node: &Node, did: EventKind, text: Option<&str>) {
+    pub(crate) fn record(&mut self, node: &Node, did: EventKind, text: Option<&str>) {
         let now = node.to_string();
         let is_new = now != self.last_state;
         self.write(&Event {
@@ -165,7 +165,7 @@ impl Recorder {
     }
 
     /// Records a received envelope, with the node's state after processing it. Snapshot chunks are omitted.
-    pub fn record_receive(&mut self, node: &Node, envelope: &[u8]) {
+    pub(crate) fn record_receive(&mut self, node: &Node, envelope: &[u8]) {
         let Some(message) = message_of(envelope) else {
             return;
         };
@@ -182,7 +182,7 @@ impl Recorder {
     }
 
     /// Records a sent envelope.
-    pub fn record_send(&mut self, to: NodeId, envelope: &[u8]) {
+    pub(crate) fn record_send(&mut self, to: NodeId, envelope: &[u8]) {
         if let Some(message) = message_of(envelope) {
             self.write(&Event {
                 to: Some(to.get()),
@@ -193,7 +193,7 @@ impl Recorder {
     }
 
     /// Records the durable index if it has changed.
-    pub fn record_durable(&mut self, node: &Node) {
+    pub(crate) fn record_durable(&mut self, node: &Node) {
         let durable = Some(node.durable_index().get());
         if durable != self.durable {
             self.durable = durable;
@@ -205,7 +205,7 @@ impl Recorder {
     }
 
     /// Flushes the buffered events to the output.
-    pub fn flush(&mut self) {
+    pub(crate) fn flush(&mut self) {
         let flushed = self.file.as_mut().map(BufWriter::flush);
         self.stop_on_error(flushed.unwrap_or(Ok(())));
     }
