@@ -36,17 +36,7 @@ pub fn pack(path: &Path, bytes: &[u8]) -> Result<()> {
     Ok(())
 }
 
-/// Archives a store of the key-value server: its file, and its log directory if it has one.
-pub fn pack_store(store: &Path, to: &Path) -> Result<()> {
-    pack(&to.with_extension("redb.gz"), &fs::read(store)?)?;
-    let log = store.with_extension("store");
-    match log.exists() {
-        true => pack_directory(&log, &to.with_extension("store")),
-        false => Ok(()),
-    }
-}
-
-/// Restores a store that [`pack_store`] has archived.
+/// Restores a store of the key-value server up to 0.1.13: its file, and its log directory if it has one.
 pub fn unpack_store(from: &Path, store: &Path) -> Result<()> {
     fs::write(store, unpack(&from.with_extension("redb.gz"))?)?;
     let log = from.with_extension("store");

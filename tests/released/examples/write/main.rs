@@ -30,11 +30,10 @@ use std::path::Path;
 use anyhow::{Context as _, Result, bail};
 
 /// Everything that a release can write.
-const KINDS: [&str; 23] = [
+const KINDS: [&str; 22] = [
     "applications",
     "boards",
     "degraded",
-    "init",
     "json-api",
     "last-copy",
     "metadata",
@@ -124,16 +123,9 @@ fn main() -> Result<()> {
     if is_wanted("witness") {
         runtime.block_on(witness::write(directory))?;
     }
-    if ![
-        "boards",
-        "init",
-        "recordings",
-        "scenarios",
-        "server",
-        "sqlite",
-    ]
-    .into_iter()
-    .any(is_wanted)
+    if !["boards", "recordings", "scenarios", "server", "sqlite"]
+        .into_iter()
+        .any(is_wanted)
     {
         return Ok(());
     }
@@ -143,9 +135,6 @@ fn main() -> Result<()> {
     }
     if is_wanted("boards") {
         boards::write(&programs, directory)?;
-    }
-    if is_wanted("init") {
-        server::write_init(&programs, directory)?;
     }
     if is_wanted("server") {
         runtime.block_on(server::write(&programs, directory))?;

@@ -4,13 +4,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 
 use raftbare_kit::wait::until_some;
-use raftbare_kv::client::Client;
 use raftbare_kv::pairs::{Outcome, Write};
-use raftbare_kv::protocol::transport::{connect, read_value, write_value};
-use raftbare_kv::protocol::{Answer, Hello, Request};
 use tokio::task::JoinHandle;
 
 use crate::nodes::Nodes;
+use crate::session::Session;
 
 const WRITERS: usize = 4;
 /// Number of operations of each client that count as progress.
@@ -36,11 +34,12 @@ pub(crate) struct Clients {
 }
 
 impl Clients {
+    /// The nodes must run 0.1.13. The clients go on with today's.
     pub(crate) fn start(nodes: &Nodes) -> Self {
         let shared = Arc::new(Shared::default());
         let writers =
-            (0..WRITERS).map(|key| tokio::spawn(write(shared.clone(), nodes.client(), key)));
-        let reader = tokio::spawn(read(shared.clone(), nodes.client()));
+            (0..WRITERS).map(|key| tokio::spawn(write(shared.clone(), nodes.addresses(), key)));
+        let reader = tokio::spawn(read(shared.clone(), nodes.addresses()));
         Self {
             tasks: writers.chain([reader]).collect(),
             shared,
@@ -75,7 +74,8 @@ impl Clients {
 }
 
 /// Increments a key with compare-and-swap, which fails if a write was lost or applied twice.
-async fn write(shared: Arc<Shared>, mut client: Client, key: usize) {
+async fn write(shared: Arc<Shared>, addresses: Vec<String>, key: usize) {
+    let mut session = Session::open(addresses).await;
     let counter = &shared.counters[key];
     let mut expected = None;
     while !shared.should_stop.load(SeqCst) {
@@ -85,7 +85,7 @@ async fn write(shared: Arc<Shared>, mut client: Client, key: usize) {
             expected: expected.clone(),
             value: number.to_string(),
         };
-        let outcome = client.write(cas).await.expect("the cluster answers");
+        let outcome = session.write(number, &cas).await;
         assert_eq!(
             outcome,
             Outcome::Done,
@@ -97,7 +97,8 @@ async fn write(shared: Arc<Shared>, mut client: Client, key: usize) {
 }
 
 /// Checks that reads are linearizable: each includes all writes acknowledged before it began.
-async fn read(shared: Arc<Shared>, mut client: Client) {
+async fn read(shared: Arc<Shared>, addresses: Vec<String>) {
+    let mut client = Session::reader(addresses);
     for key in (0..WRITERS).cycle() {
         if shared.should_stop.load(SeqCst) {
             break;
@@ -105,7 +106,6 @@ async fn read(shared: Arc<Shared>, mut client: Client) {
         let counter = &shared.counters[key];
         let least = counter.acknowledged.load(SeqCst);
         let value = client.get(&key.to_string()).await;
-        let value = value.expect("the cluster answers");
         let number = value.map_or(0, |value| value.parse().expect("a number"));
         let most = counter.started.load(SeqCst);
         assert!(
@@ -117,29 +117,19 @@ async fn read(shared: Arc<Shared>, mut client: Client) {
 }
 
 /// A write that is retried as if its response were lost. The cluster must deduplicate it.
-pub(crate) struct RetriedWrite(Request);
+pub(crate) struct RetriedWrite(u64);
 
 impl RetriedWrite {
+    /// The nodes must run 0.1.13.
     pub(crate) async fn write(nodes: &Nodes) -> Self {
-        let Outcome::Opened(session) = ask_leader(nodes, &Request::Open).await else {
-            panic!("no session is opened");
-        };
-        let retried = Self::in_session(session);
+        let retried = Self(Session::open(nodes.addresses()).await.id);
         retried.retry(nodes).await;
         retried
     }
 
     /// The first write of this session.
     pub(crate) fn in_session(session: u64) -> Self {
-        Self(Request::Write {
-            session,
-            number: 1,
-            write: Write::Cas {
-                key: "once".into(),
-                expected: None,
-                value: "written".into(),
-            },
-        })
+        Self(session)
     }
 
     /// Expects the original outcome. A second execution would fail, because the key now exists.
@@ -149,21 +139,12 @@ impl RetriedWrite {
 
     /// Sends the write again.
     pub(crate) async fn outcome(&self, nodes: &Nodes) -> Outcome {
-        ask_leader(nodes, &self.0).await
+        let create = Write::Cas {
+            key: "once".into(),
+            expected: None,
+            value: "written".into(),
+        };
+        let mut session = Session::resume(self.0, nodes.addresses());
+        session.write(1, &create).await
     }
-}
-
-async fn ask_leader(nodes: &Nodes, request: &Request) -> Outcome {
-    until_some("the leader answers", async || {
-        let leader = nodes.leader().await?;
-        let mut stream = connect(&nodes.processes.addresses[&leader.id], &Hello::Client)
-            .await
-            .ok()?;
-        write_value(&mut stream, request).await.ok()?;
-        match read_value(&mut stream).await {
-            Ok(Answer::Written(outcome)) => Some(outcome),
-            _ => None,
-        }
-    })
-    .await
 }

@@ -1,13 +1,14 @@
 //! Scripts rely on these: flags, exit codes, and values on standard output. Messages may change.
 
 use std::collections::BTreeSet;
+use std::fs;
 use std::net::TcpListener;
-use std::process::{Command, Output, Stdio};
+use std::process::{Command, Output};
 
-use raftbare_kit::{kv, ports};
+use raftbare_kit::ports;
 
-use crate::nodes::Nodes;
-use crate::versions::BOTH_ORDERS;
+use crate::nodes::{End, Nodes, output_of, program};
+use crate::session::Session;
 use crate::versions::Version::{self, Released, Today};
 
 fn commands_in(help: &str) -> Vec<String> {
@@ -24,8 +25,12 @@ fn every_released_flag_is_offered_or_listed_as_a_break() {
         expect_flags(name, &[]);
         let commands = commands_in(&help_of(name, Released, &[]));
         assert_eq!(commands.is_empty(), name == "WITNESS");
+        let todays = commands_in(&help_of(name, Today, &[]));
         for command in commands.iter().filter(|command| *command != "help") {
-            expect_flags(name, &[command]);
+            match todays.contains(command) {
+                true => expect_flags(name, &[command]),
+                false => assert!(is_listed(command), "{name} has lost {command}"),
+            }
         }
     }
 }
@@ -47,84 +52,83 @@ fn expect_flags(name: &str, command: &[&str]) {
         [Released, Today].map(|version| flags(&help_of(name, version, command)));
     assert!(released.len() > 1, "{released:?}");
     for flag in released.difference(&today) {
-        let is_listed = breaking_changes().contains(&format!("`{flag}`"));
-        assert!(is_listed, "{name} {command:?} has lost {flag}");
+        assert!(is_listed(flag), "{name} {command:?} has lost {flag}");
     }
 }
 
-/// The section "Breaking" of the next release.
-fn breaking_changes() -> &'static str {
+/// Returns whether the section "Breaking" of the next release has this word in backticks.
+fn is_listed(word: &str) -> bool {
     let changelog = include_str!("../../../../core/CHANGELOG.md");
     let next_release = changelog.split("\n## ").nth(1).unwrap();
     let mut sections = next_release.split("\n### ");
     let section = sections.find(|section| section.starts_with("Breaking\n"));
-    section.unwrap_or_default()
-}
-
-/// Runs the key-value server's binary until it exits.
-pub(crate) fn run_kv(version: Version, arguments: &[&str]) -> Output {
-    let mut command = Command::new(version.program("KV"));
-    let output = command.args(arguments).stdin(Stdio::null()).output();
-    output.expect("the program starts")
+    section.is_some_and(|section| section.contains(&format!("`{word}`")))
 }
 
 #[test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
 fn exit_codes_are_the_released_ones() {
-    let dir = tempfile::tempdir().unwrap();
-    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
-    let taken = format!("1={}", taken.local_addr().unwrap());
-    let free = format!("1={}", ports::address());
-    let directory = dir.path().to_str().unwrap();
-    std::fs::write(dir.path().join("node-1.redb"), "no store").unwrap();
-    let status = |peers| vec!["status", "--peers", peers];
-    let serve = |peers| vec!["serve", "--id", "1", "--dir", directory, "--peers", peers];
-    for (arguments, code) in [
-        (vec!["--help"], 0),
-        (status(&free), 1),
-        (serve(&taken), 1),
-        (status("1"), 2),
-        (serve("2=127.0.0.1:1"), 2),
-        (serve(&free), 3),
-    ] {
-        for version in [Released, Today] {
-            let status = run_kv(version, &arguments).status;
-            assert_eq!(status.code(), Some(code), "{version:?}: {arguments:?}");
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let (taken, free) = (listener.local_addr().unwrap(), ports::address());
+    for (version, serve, id) in [(Released, "serve --id 1", "1="), (Today, "serve", "")] {
+        let dir = tempfile::tempdir().unwrap();
+        fs::create_dir(dir.path().join("damaged")).unwrap();
+        fs::write(dir.path().join("damaged/node-1.redb"), "no store").unwrap();
+        for (line, code) in [
+            ("--help".to_owned(), 0),
+            (format!("get color --peers {id}{free}"), 1),
+            (format!("{serve} --data-dir new --peers {id}{taken}"), 1),
+            ("get color --peers 1".to_owned(), 2),
+            (format!("{serve} --data-dir new --peers 2={free}"), 2),
+            (format!("{serve} --data-dir damaged --peers {id}{free}"), 3),
+        ] {
+            let output = output_of(program(version, &line).current_dir(&dir));
+            let status = output.status.code();
+            assert_eq!(status, Some(code), "{version:?}: {line}: {output:?}");
         }
     }
 }
 
 #[tokio::test]
 #[ignore = "needs the released servers: run `cargo xtask released`"]
-async fn clients_understand_the_servers_of_other_versions() {
-    for (client, server) in BOTH_ORDERS {
-        use_as_client(client, server).await;
-    }
+async fn the_commands_of_clients_have_the_released_results() {
+    let mut nodes = Nodes::released(2).await;
+    let released = use_as_client(&nodes, Released);
+    nodes.end_all(End::Stopped);
+    nodes.start(&[1, 2]);
+    nodes.expect_applied(1).await;
+    assert_eq!(use_as_client(&nodes, Today), released);
+
+    let refused = output_of(&mut nodes.command(Released, "put late write"));
+    assert_eq!(refused.status.code(), Some(1), "{refused:?}");
+    assert_eq!(Session::reader(nodes.addresses()).get("late").await, None);
 }
 
-/// Runs the commands of a client on two servers.
-async fn use_as_client(client: Version, server: Version) {
-    let nodes = Nodes::start(&[server, server]);
-    nodes.hand_over_to(1).await;
-    nodes.expect_new_format().await;
-    let peers = kv::peers(&nodes.processes.addresses);
-    let run = |line: &str| {
-        let words = line.split(' ').chain(["--peers", &peers]);
-        let Output { status, stdout, .. } = run_kv(client, &words.collect::<Vec<_>>());
-        let text = String::from_utf8(stdout).unwrap();
-        (status.code(), text.trim().to_owned())
+/// Runs the commands of a client, and returns what they have written to standard error.
+fn use_as_client(nodes: &Nodes, version: Version) -> Vec<String> {
+    let run = |(line, code, printed): (&str, i32, &str)| {
+        let Output {
+            status,
+            stdout,
+            stderr,
+        } = output_of(&mut nodes.command(version, line));
+        let [stdout, stderr] = [stdout, stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+        let found = (status.code(), &*stdout);
+        assert_eq!(
+            found,
+            (Some(code), printed),
+            "{version:?}: {line}: {stderr}"
+        );
+        stderr
     };
-    let code = |line: &str| run(line).0;
-    assert_eq!(code("put color red"), Some(0), "{client:?}, {server:?}");
-    assert_eq!(code("cas color blue --expect red"), Some(0));
-    assert_eq!(code("cas color green --expect red"), Some(1));
-    assert_eq!(code("transfer 2"), Some(0));
-    assert_eq!(code("transfer 9"), Some(1));
-    assert_eq!(run("get color"), (Some(0), "blue".into()));
-    let second = format!("2={}", nodes.processes.addresses[&2]);
-    assert_eq!(code("remove-node 2"), Some(0));
-    assert_eq!(code(&format!("add-node {second}")), Some(0));
-    assert_eq!(code("status"), Some(0));
-    assert_eq!(code("delete color"), Some(0));
-    assert_eq!(run("get color"), (Some(1), String::new()));
+    let commands = [
+        ("put color red", 0, ""),
+        ("cas color blue --expect red", 0, ""),
+        ("cas color green --expect red", 1, ""),
+        ("get color", 0, "blue\n"),
+        ("delete color", 0, ""),
+        ("get color", 1, ""),
+        ("cas color green --expect red", 1, ""),
+    ];
+    commands.map(run).into()
 }

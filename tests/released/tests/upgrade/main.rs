@@ -9,6 +9,7 @@ mod command_line;
 mod key_value;
 mod nodes;
 mod services;
+mod session;
 mod stored;
 mod sum;
 mod versions;

@@ -69,6 +69,7 @@ fn with_released_libraries(today: &Compiler) -> Result<Compiler> {
     compiler.variant = "as-released";
     let files = &mut compiler.libraries.files;
     files.retain(|name, _| !name.starts_with("raftbare"));
+    // After 0.1.13, the key-value server also needs `cli` and `http`.
     compiler.enable(&["ctl", "log", "recording", "sqlite"]);
     for (name, package) in LIBRARIES {
         compiler.add(name, package)?;

@@ -1,4 +1,4 @@
-//! A killed node of each server, from each release that has it. `files.rs` has more stores of 0.1.0 to 0.1.2.
+//! A killed node of each server, from each release that has it. [`lone_stores`](super::lone_stores) has those of 0.1.0 to 0.1.2.
 
 use super::key_value::Stored;
 use crate::sum::Cluster;
@@ -22,6 +22,16 @@ async fn the_key_value_store_of_each_release_opens() {
         node.write(1).await;
         node.expect_all_writes().await;
     }
+}
+
+/// Node 3 lacks the last five writes.
+#[tokio::test]
+#[ignore = "needs the servers' binaries: run `cargo xtask released`"]
+async fn a_cluster_whose_stores_have_no_ids_opens() {
+    let mut cluster = Stored::unpack("0.1.3/clusters/key-value", 3);
+    cluster.start(&[1, 2, 3]);
+    cluster.write(1).await;
+    cluster.expect_all_writes().await;
 }
 
 #[test]

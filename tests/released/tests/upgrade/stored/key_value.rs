@@ -1,14 +1,14 @@
 //! [`Stored`]: key-value servers on the stores of a stopped cluster.
 
+use std::fs;
 use std::ops::{Deref, DerefMut};
 use std::process::Output;
 
 use raftbare_kv::pairs::{Outcome, Write};
 use raftbare_released::files::{directory, read, unpack_directory};
 
-use crate::command_line::run_kv;
-use crate::nodes::Nodes;
-use crate::versions::Version::Today;
+use crate::nodes::{Nodes, output_of};
+use crate::session::Session;
 
 /// A cluster in which each acknowledged write N has set `key-N` to `value-N`.
 pub(super) struct Stored {
@@ -33,20 +33,16 @@ impl DerefMut for Stored {
 }
 
 impl Stored {
-    pub(super) fn empty(nodes: Nodes) -> Self {
-        Self {
-            nodes,
-            text: String::new(),
-            acknowledged: 0,
-        }
-    }
-
     /// Copies the stores, and gives new addresses to nodes 1 to `count`. Starts no process.
     pub(super) fn unpack(name: &str, count: u64) -> Self {
-        let mut stored = Self::empty(Nodes::stopped(count));
+        let nodes = Nodes::stopped(count);
         let files = directory().join(format!("{name}.store"));
-        unpack_directory(&files, stored.processes.dir()).unwrap();
-        stored.text = read(&files.with_extension("txt")).unwrap();
+        unpack_directory(&files, nodes.processes.dir()).unwrap();
+        let mut stored = Self {
+            nodes,
+            text: read(&files.with_extension("txt")).unwrap(),
+            acknowledged: 0,
+        };
         stored.acknowledged = stored.number("acknowledged writes");
         stored
     }
@@ -57,44 +53,16 @@ impl Stored {
         number.parse().unwrap()
     }
 
-    pub(super) fn start(&mut self, ids: &[u64]) {
-        ids.iter().for_each(|id| self.start_node(*id, Today));
-    }
-
-    pub(super) fn kill_all(&mut self) {
-        for id in self.processes.running() {
-            self.processes[id].kill();
-        }
-    }
-
-    /// Runs `recover` on a stopped node.
-    pub(super) fn recover(&self, id: &str, others: &str) -> Output {
-        let dir = self.processes.dir().to_str().unwrap();
-        run_kv(
-            Today,
-            &[
-                "recover",
-                "--id",
-                id,
-                "--others",
-                others,
-                "--dir",
-                dir,
-                "--accept-data-loss",
-            ],
-        )
-    }
-
     /// Creates new keys. A write that is applied twice fails.
     pub(super) async fn write(&mut self, count: u64) {
-        let mut client = self.client();
+        let client = self.client().await;
         for number in self.acknowledged + 1..=self.acknowledged + count {
             let create = Write::Cas {
                 key: format!("key-{number}"),
                 expected: None,
                 value: format!("value-{number}"),
             };
-            assert_eq!(client.write(create).await.unwrap(), Outcome::Done);
+            assert_eq!(client.write(Some(create)).await.unwrap(), Outcome::Done);
         }
         self.acknowledged += count;
     }
@@ -103,11 +71,33 @@ impl Stored {
     pub(super) async fn expect_all_writes(&mut self) {
         for id in self.processes.running() {
             self.hand_over_to(id).await;
-            let mut client = self.client();
-            for number in 1..=self.acknowledged {
-                let value = client.get(&format!("key-{number}")).await.unwrap();
-                assert_eq!(value, Some(format!("value-{number}")), "node {id}");
-            }
+            self.expect_all_writes_at(&self.processes.addresses[&id])
+                .await;
         }
     }
+
+    pub(super) async fn expect_all_writes_at(&self, address: &str) {
+        let mut node = Session::reader(vec![address.to_owned()]);
+        for number in 1..=self.acknowledged {
+            let value = node.get(&format!("key-{number}")).await;
+            assert_eq!(value, Some(format!("value-{number}")), "{address}");
+        }
+    }
+}
+
+/// Runs `recover` on a stopped node.
+pub(super) fn recover(nodes: &Nodes, id: u64) -> Output {
+    output_of(&mut nodes.admin(id, "recover --accept-data-loss"))
+}
+
+/// Follows the advice of `recover`, which cannot check the other servers.
+pub(super) fn recover_with_marker(nodes: &Nodes, id: u64) {
+    let refused = recover(nodes, id);
+    let error = String::from_utf8_lossy(&refused.stderr);
+    let marker = nodes.data_dir(id).join("store").join("last-copy");
+    let is_advised = error.contains(marker.to_str().unwrap());
+    assert!(!refused.status.success() && is_advised, "{error}");
+    fs::write(marker, "").unwrap();
+    let recovered = recover(nodes, id);
+    assert!(recovered.status.success(), "{recovered:?}");
 }
