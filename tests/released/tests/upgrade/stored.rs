@@ -1,5 +1,6 @@
-//! Today's servers on the data directories that released servers have left. Only [`cluster`] also runs a released binary.
+//! Today's servers on the data directories that released servers have left. Only `cluster` also runs a released binary.
 
+#[cfg(unix)]
 mod cluster;
 mod databases;
 mod each_release;

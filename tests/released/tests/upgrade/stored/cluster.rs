@@ -3,6 +3,7 @@
 use std::process::Command;
 
 use raftbare_kit::Process;
+use raftbare_kit::process::Signal;
 
 use super::key_value::Stored;
 use crate::nodes::{output_of, program};
@@ -37,7 +38,8 @@ async fn adopt(name: &str, line: &str, servers: usize) {
     for address in &peers {
         stored.expect_all_writes_at(address).await;
     }
-    cluster.kill();
+    cluster.signal(Signal::INT);
+    assert!(cluster.wait().success(), "{}", cluster.log());
 
     // Without the old markers, 0.1.13 would create a new, empty cluster here.
     let refused = output_of(command(Released).args(["--seconds", "60"]));
