@@ -42,7 +42,8 @@ pub struct ReplicaOptions {
     /// [`max_uncommitted`](Self::max_uncommitted). By default there is no limit.
     ///
     /// After you lower it, a log that is already longer can grow until the node knows of a commit, and so can take a snapshot.
-    /// Lower it one node at a time: if all restart and only the leader's log is longer, the cluster can stop until you undo that.
+    /// The cluster can still stop if the logs of a majority are within the new limit, and the leader has uncommitted entries
+    /// beyond it. So lower it one node at a time, and keep it above the old `max_uncommitted`.
     pub max_log: u64,
     /// Maximum number of proposals, and of reads, that wait for their answers. Default 1,024 each.
     pub max_waiting: usize,

@@ -8,8 +8,8 @@ use super::payloads::{Payload, PayloadLog};
 use crate::{LogIndex, LogPosition, NodeId};
 
 /// Multiplies the timeout of a new member that loads its snapshot, and of a transfer if there is a budget (`catch_up_bytes`).
-/// The wait must end although an idle cluster never exhausts the budget: the transfer blocks compaction, and a new member blocks
-/// all other membership changes.
+/// An idle cluster never exhausts the budget. Meanwhile, the transfer blocks compaction, and a new member blocks all other
+/// membership changes.
 const PATIENCE_DURING_TRANSFER: u32 = 10;
 
 /// # Memory

@@ -1,4 +1,4 @@
-//! `cargo xtask chaos`: injects faults into the processes of a service and of the key-value server, for a chosen time.
+//! `cargo xtask chaos`: injects faults into the processes of a service, and of two servers with a witness, for a chosen time.
 
 use crate::util::{process::cargo, selected_tests};
 use anyhow::Result;

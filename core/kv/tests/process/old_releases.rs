@@ -12,10 +12,10 @@ use raftbare_kv::v1::state::{self, Write, encode};
 use raftbare_kv::v1::store;
 
 use crate::lab::Cluster;
-use crate::{KV, errors, kv, said, serve};
+use crate::{KV, errors, kv, serve};
 
 /// Creates the store of a node that has committed the color "red" alone, and then begins to add `others` as voters.
-fn old_node(dir: &Path, id: u64, others: &[NodeId]) {
+pub(crate) fn old_node(dir: &Path, id: u64, others: &[NodeId]) {
     fs::create_dir_all(dir).unwrap();
     let (path, id) = (dir.join(format!("node-{id}.redb")), NodeId::new(id));
     let (mut store, _) = store::open(&path, id, false).unwrap();
@@ -60,7 +60,7 @@ fn contents(dir: &Path) -> BTreeMap<PathBuf, Option<Vec<u8>>> {
 
 /// Runs a command line in `dir`. It must fail with this exit code and this text, and change nothing there.
 #[track_caller]
-fn expect_refusal(dir: &Path, line: &str, code: i32, text: &str) {
+pub(crate) fn expect_refusal(dir: &Path, line: &str, code: i32, text: &str) {
     let before = contents(dir);
     let mut process = Process::start(Command::new(KV).args(line.split(' ')).current_dir(dir));
     let (found, log) = (process.wait().code(), process.log());
@@ -77,16 +77,11 @@ fn expect_red(peers: &str) {
 
 /// Starts a server that would create a cluster in an empty directory, and reads from it.
 #[track_caller]
-fn expect_red_in(dir: &Path) {
+pub(crate) fn expect_red_in(dir: &Path) {
     let address = ports::address();
     let mut node = Process::start(&mut serve(dir, &address));
     expect_red(&address);
     node.shut_down();
-}
-
-fn recover(dir: &Path) -> (Option<i32>, String) {
-    let dir = dir.to_str().unwrap();
-    said(&kv(&["recover", "--accept-data-loss", "--data-dir", dir]))
 }
 
 #[test]
@@ -145,28 +140,4 @@ fn cluster_continues_with_an_old_store() {
     let dir = tempfile::tempdir().unwrap();
     old_node(dir.path(), 1, &[]);
     expect_red(Cluster::start(dir.path(), &[]).peers());
-}
-
-/// Node 2 could be running at an address that node 1 cannot know.
-#[test]
-fn recover_does_not_take_an_unregistered_member_for_stopped() {
-    let dir = tempfile::tempdir().unwrap();
-    old_node(dir.path(), 1, &[NodeId::new(2)]);
-    let marker = dir.path().join("store").join("last-copy");
-    let (code, error) = recover(dir.path());
-    assert_eq!(code, Some(2), "{error}");
-    assert!(error.contains("no address for node 2"), "{error}");
-    assert!(error.contains(marker.to_str().unwrap()), "{error}");
-
-    fs::write(marker, "").unwrap();
-    assert_eq!(recover(dir.path()), (Some(0), String::new()));
-    expect_red_in(dir.path());
-}
-
-#[test]
-fn the_marker_of_a_last_copy_is_no_store() {
-    let dir = tempfile::tempdir().unwrap();
-    fs::write(dir.path().join("node-1.last-copy"), "").unwrap();
-    let line = "recover --accept-data-loss --data-dir .";
-    expect_refusal(dir.path(), line, 3, "has no store");
 }

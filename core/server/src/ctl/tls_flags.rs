@@ -53,7 +53,6 @@ impl TlsFlags {
     }
 
     /// Gives a witness TLS, if the options are given.
-    #[must_use]
     pub fn secure(&self, witness: WitnessBuilder) -> WitnessBuilder {
         #[cfg(feature = "tls")]
         if let Some(tls) = self.tls() {
