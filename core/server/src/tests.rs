@@ -113,10 +113,12 @@ impl StoreFile for Failing<dyn StoreFile> {
 async fn stop_after(error: io::ErrorKind) -> Stop {
     let is_broken = Arc::new(AtomicBool::new(false));
     let directory = tempfile::tempdir().unwrap();
+    let store_dir = directory.path().join("store");
+    std::fs::create_dir(&store_dir).unwrap();
     let disk: Failing<dyn Directory> = Failing {
         is_broken: is_broken.clone(),
         error,
-        inner: Box::new(DiskDirectory::open(directory.path(), true).unwrap()),
+        inner: Box::new(DiskDirectory::open(&store_dir, true).unwrap()),
     };
     let open = move || {
         let store = LogStore::make_in(Box::new(disk), owner(1), Sizes::default()).unwrap();

@@ -22,7 +22,7 @@ pub enum Exception {
     WritesOutpaceSnapshot,
     /// Each voter with the newest log of the majority has `never_leads`.
     WinnerNeverLeads,
-    /// A node holds more commands than its `max_log`, which was lowered, so it cannot take the leader's next entry.
+    /// After `max_log` was lowered, one log exceeds it, and another has no room for that log's entries.
     LogAboveLimit,
     /// The witness refuses its vote to all servers of the majority, because it has stood in for them.
     WitnessIsAhead,

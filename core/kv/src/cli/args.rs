@@ -21,7 +21,7 @@ const CHECK_EXIT_CODES: &str =
 pub(crate) struct Cli {
     #[command(subcommand)]
     pub(crate) command: AnyCommand,
-    /// The level of the log on standard error [default: info, or off for clients and admin commands]
+    /// The level of the log on standard error [default: info, or off for clients and most admin commands]
     #[arg(long, global = true, value_parser = log::parse_level, value_name = log::LEVELS, display_order = 990)]
     pub(crate) log_level: Option<LevelFilter>,
 }

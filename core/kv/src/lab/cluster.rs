@@ -38,6 +38,9 @@ pub(crate) struct Options {
 /// How long a killed node stays down, so that you can see the others continue.
 const RESTART_DELAY: Duration = Duration::from_secs(2);
 
+/// A part of the error with which a removed node exits.
+const REMOVED: &str = "was removed from the cluster";
+
 const HOW_TO_KILL: &str = if cfg!(windows) {
     "End one of the processes with PowerShell's `Stop-Process -Id PID`: it is started again."
 } else {
@@ -235,6 +238,13 @@ impl Supervisor {
         for (id, status) in self.processes.ended() {
             if self.processes.has_failed(id, status.code()) {
                 let reason = self.processes.last_words(id);
+                // The other nodes go on without a member that was removed.
+                if reason.contains(REMOVED) && self.processes.is_any_running() {
+                    if self.down.insert(id, None).is_none() {
+                        self.news = format!("node {id} was removed");
+                    }
+                    continue;
+                }
                 return Err(Failure::failed(format!("node {id} has ended: {reason}")));
             }
             let until = *self.down.entry(id).or_insert_with(|| {

@@ -21,8 +21,17 @@ pub(crate) fn of_witness(dir: &Path, id: u64) -> PathBuf {
     dir.join(format!("node-{id}.witness"))
 }
 
-/// Fails if an earlier release has left only stores of other nodes. These nodes would create a new cluster beside them.
+/// Fails if the directory has data that none of these nodes would open. They would create a new cluster beside them.
 pub(crate) fn check_old_stores(dir: &Path, ids: &[u64]) -> Result<(), Failure> {
+    let store = dir.join("store");
+    if store.exists() {
+        return Err(Failure::usage(format!(
+            "{} is the store of a single node, as after `restore`. To continue with it, move it into the directory {}. \
+             Otherwise, choose another --dir",
+            store.display(),
+            of_server(dir, 1).display()
+        )));
+    }
     let old_ids = node_ids_in(dir).unwrap_or_default();
     match old_ids.first() {
         Some(other) if !ids.iter().any(|id| old_ids.contains(id)) => Err(Failure::usage(format!(

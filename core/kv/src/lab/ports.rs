@@ -1,6 +1,7 @@
 //! [`Addresses`]: the ports of the nodes of a cluster on this machine.
 
-use std::net::TcpListener;
+use std::hash::{BuildHasher as _, RandomState};
+use std::net::{TcpListener, UdpSocket};
 
 use crate::util::failure::Failure;
 
@@ -51,18 +52,21 @@ impl Addresses {
 }
 
 /// Returns ports from 10000 to 19999 that are currently free. The test kit and outgoing connections use higher ports.
+///
+/// A node opens its ports later, and closes them when it is killed. So this process keeps the UDP port with the same number,
+/// which tells another cluster that the TCP port is taken.
 pub fn free_ports(count: usize) -> Result<Vec<u16>, Failure> {
-    use std::hash::{BuildHasher, RandomState};
-    let mut listeners = Vec::new();
-    for _ in 0..10_000 {
-        let random = RandomState::new().hash_one(());
-        let port = 10_000 + u16::try_from(random % 10_000).unwrap_or_default();
-        if let Ok(listener) = TcpListener::bind(("127.0.0.1", port)) {
-            listeners.push((port, listener));
-        }
-        if listeners.len() == count {
-            return Ok(listeners.iter().map(|&(port, _)| port).collect());
-        }
+    let reserve = |port: u16| {
+        let reservation = UdpSocket::bind(("127.0.0.1", port)).ok()?;
+        TcpListener::bind(("127.0.0.1", port)).ok()?;
+        std::mem::forget(reservation);
+        Some(port)
+    };
+    let random = RandomState::new();
+    let candidates = (0..10_000).map(|attempt| 10_000 + (random.hash_one(attempt) % 10_000) as u16);
+    let ports = Vec::from_iter(candidates.filter_map(reserve).take(count));
+    match ports.len() == count {
+        true => Ok(ports),
+        false => Err(Failure::failed("no port is free")),
     }
-    Err(Failure::failed("no port is free"))
 }

@@ -217,6 +217,10 @@ impl Processes {
         self.children.get(&id)?.id()
     }
 
+    pub(crate) fn is_any_running(&self) -> bool {
+        self.children.values().any(|child| child.id().is_some())
+    }
+
     /// Returns the nodes that have exited, with their exit statuses.
     pub(crate) fn ended(&mut self) -> Vec<(u64, ExitStatus)> {
         let ended = |(&id, child): (&u64, &mut Child)| Some((id, child.try_wait().ok()??));

@@ -25,7 +25,7 @@ pub(crate) async fn show() -> Result<(), Failure> {
             Some(WitnessRecord::Nothing) => {
                 format!("node {place} at {address}: witness without a cluster")
             }
-            None => format!("node {place} at {address} does not answer"),
+            None => format!("node {place} at {address} does not answer at {}", node.http),
         })?;
     }
     match has_server {

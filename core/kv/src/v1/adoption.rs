@@ -79,6 +79,23 @@ pub fn node_ids_in(dir: &Path) -> io::Result<BTreeSet<u64>> {
     Ok(ids)
 }
 
+/// Fails if a directory without a store has the data directory of a node inside, as that of `cluster` has.
+fn check_no_node_inside(dir: &Path) -> Result<(), Failure> {
+    let entries = fs::read_dir(dir).into_iter().flatten().flatten();
+    let nodes = entries.filter(|entry| node_id(&entry.file_name().to_string_lossy()).is_some());
+    let with_store = nodes
+        .map(|entry| entry.path())
+        .filter(|node| node.join(STORE).exists());
+    match with_store.min().filter(|_| !dir.join(STORE).exists()) {
+        Some(node) => Err(Failure::usage(format!(
+            "{} has the data directories of nodes inside: give one of those, such as --data-dir {}, or choose another directory",
+            dir.display(),
+            node.display()
+        ))),
+        None => Ok(()),
+    }
+}
+
 /// Reads `node-ID`.
 fn node_id(name: &str) -> Option<u64> {
     let id = name.strip_prefix("node-")?.parse().ok()?;
@@ -103,6 +120,9 @@ impl OldStore {
             );
             Failure::new(Failure::STORE, text)
         })?;
+        if found.is_empty() {
+            check_no_node_inside(data_dir)?;
+        }
         if found.len() <= 1 {
             return Ok(found.into_iter().next());
         }

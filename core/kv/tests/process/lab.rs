@@ -8,6 +8,7 @@ use std::process::Command;
 
 use raftbare_kit::{Process, http, wait};
 
+use crate::old_releases::expect_refusal;
 use crate::{KV, kv, said};
 
 /// A process of `cluster` whose three nodes serve.
@@ -195,5 +196,42 @@ fn cluster_refuses_a_directory_with_the_other_kind_of_node() {
             code == Some(2) && error.contains(expected),
             "{code:?}: {error}"
         );
+    }
+}
+
+#[cfg(unix)]
+#[test]
+fn the_cluster_goes_on_without_a_removed_node_also_after_a_restart() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().to_str().unwrap();
+    let mut cluster = Cluster::start(dir.path(), &[]);
+    assert_eq!(said(&kv(&["remove", "3", "--data-dir", path])).0, Some(0));
+    let until_removed = |process: &mut Process| {
+        while !process.read_line().contains("node 3 was removed") {}
+    };
+    until_removed(&mut cluster.process);
+    let put = kv(&["put", "color", "red", "--peers", cluster.peers()]);
+    assert_eq!(said(&put), (Some(0), String::new()));
+    cluster.process.signal(raftbare_kit::process::Signal::TERM);
+    assert!(cluster.process.wait().success());
+
+    let (code, error) = said(&kv(&["cluster", "--port=0", "--seconds=2", "--dir", path]));
+    assert_eq!(code, Some(0), "{error}");
+}
+
+#[test]
+fn a_cluster_and_a_single_node_do_not_take_the_directory_of_the_other_for_empty() {
+    let dir = tempfile::tempdir().unwrap();
+    for store in ["single/store", "cluster/node-2/store"] {
+        fs::create_dir_all(dir.path().join(store)).unwrap();
+    }
+    let line = "cluster --port 0 --seconds 1 --data-dir single";
+    expect_refusal(dir.path(), line, 2, "the store of a single node");
+    for line in [
+        "restore backup --accept-data-loss",
+        "serve --peers 127.0.0.1:1",
+    ] {
+        let line = format!("{line} --data-dir cluster");
+        expect_refusal(dir.path(), &line, 2, "has the data directories of nodes");
     }
 }

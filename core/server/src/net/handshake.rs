@@ -245,7 +245,9 @@ mod tests {
         ] {
             let text = error.to_string();
             assert!(
-                text.contains("before 0.1.13: stop it, and upgrade it"),
+                text.contains(
+                    "before 0.1.13, or raftbare-kv before 0.1.14: stop it, and upgrade it"
+                ),
                 "{text}"
             );
         }

@@ -1,6 +1,6 @@
 //! Clusters of `Engine`.
 
-use raftbare::NodeId;
+use raftbare::{LogEntry, NodeId};
 use raftbare_sim::progress::Exception;
 use raftbare_sim::service::cluster::WITNESS;
 
@@ -139,18 +139,37 @@ fn a_half_received_snapshot_does_not_prevent_compaction() {
     assert_eq!(site.check(&[2, 3]), Ok(None));
 }
 
-#[test]
-fn a_lowered_max_log_stops_the_cluster_until_it_is_undone() {
+/// Returns boards of which only the leader has the last command, and the number of commands at a follower.
+fn boards_with_an_uncommitted_command() -> (Site, u64) {
     let mut site = idle_boards();
     write(&mut site, 70);
     site.isolate(1);
     write(&mut site, 1);
     site.write_every_ms = 100;
-    for (max_log, outcome) in [(64, Some(Exception::LogAboveLimit)), (96, None)] {
-        for id in 1..=3 {
-            site.cluster.crash(id);
-            site.cluster.host(id).config.options.driver.replica.max_log = max_log;
-        }
+    let entries = site.node(2).unwrap().log().entries().iter();
+    let commands = entries.filter(|entry| *entry == LogEntry::Command).count();
+    (site, commands as u64)
+}
+
+fn stop_and_set_max_log(site: &mut Site, max_log: u64) {
+    for id in 1..=3 {
+        site.cluster.crash(id);
+        site.cluster.host(id).config.options.driver.replica.max_log = max_log;
+    }
+}
+
+#[test]
+fn a_cluster_whose_logs_all_exceed_a_lowered_max_log_goes_on() {
+    let (mut site, _) = boards_with_an_uncommitted_command();
+    stop_and_set_max_log(&mut site, 64);
+    assert_eq!(site.check(&[1, 2]), Ok(None));
+}
+
+#[test]
+fn a_max_log_that_only_the_leader_exceeds_stops_the_cluster_until_it_is_undone() {
+    let (mut site, commands) = boards_with_an_uncommitted_command();
+    for (max_log, outcome) in [(commands, Some(Exception::LogAboveLimit)), (96, None)] {
+        stop_and_set_max_log(&mut site, max_log);
         assert_eq!(site.check(&[1, 2]), Ok(outcome));
     }
 }
