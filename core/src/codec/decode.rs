@@ -202,8 +202,8 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads an unsigned LEB128 varint.
-    #[cfg_attr(target_os = "none", inline)]
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(not(target_pointer_width = "64"), inline)]
+    #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub(crate) fn number(&mut self) -> Result<u64> {
         let (value, rest) = match self.rest {
             [byte @ ..0x80, rest @ ..] => (Ok(u64::from(*byte)), rest),
@@ -290,8 +290,8 @@ impl<'a> Reader<'a> {
         Ok(MessageHeader { from, term, seqno })
     }
 
-    #[cfg_attr(target_os = "none", inline)]
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(not(target_pointer_width = "64"), inline)]
+    #[cfg_attr(target_pointer_width = "64", inline(always))]
     fn position(&mut self, term_of_header: Term) -> Result<LogPosition> {
         let index = LogIndex::new(self.number()?);
         let term_delta = self.number()?;

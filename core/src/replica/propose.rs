@@ -163,7 +163,7 @@ impl<P: Payload> Replica<P> {
     }
 
     /// Tracks a proposal until its outcome is known.
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub(crate) fn wait_for(&mut self, position: LogPosition) -> Ticket {
         if let Some(oldest) = self.output.proposals.insert(position) {
             self.output.answers.push_back(Answer::Unknown(oldest));

@@ -179,7 +179,7 @@ impl<P: Payload> Replica<P> {
     }
 
     /// Returns whether any action or output is pending.
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(target_pointer_width = "64", inline(always))]
     fn has_work(&self) -> bool {
         !self.node.actions().is_empty() || self.output.has_outputs(&self.node)
     }
@@ -256,7 +256,7 @@ impl<P: Payload> Replica<P> {
 
     /// Moves the node's pending messages to the outbox, except those that must follow a pending append. Drops any
     /// unsent messages that are still in the outbox.
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(target_pointer_width = "64", inline(always))]
     fn take_messages(&mut self) {
         let actions = self.node.actions_mut();
         let outbox = &mut self.output.outbox;
@@ -317,7 +317,7 @@ impl<P: Payload> Replica<P> {
     }
 
     /// §5.3: lets the node send one more call to each follower that is behind and has room for it in flight.
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(target_pointer_width = "64", inline(always))]
     fn continue_repairs(&mut self) {
         if !self.node.role().is_leader() {
             return;
@@ -343,8 +343,8 @@ impl<P: Payload> Replica<P> {
     }
 
     /// Prepares the flows and the snapshot transfers for the messages in the outbox, which may be sent now.
-    #[cfg_attr(target_os = "none", inline)]
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(not(target_pointer_width = "64"), inline)]
+    #[cfg_attr(target_pointer_width = "64", inline(always))]
     fn release(&mut self) {
         if let Some(message) = &self.output.outbox.broadcast
             && !self.output.flows.are_for(message.term(), self.node.peers())
